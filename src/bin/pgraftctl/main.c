@@ -126,6 +126,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,
 	&ctl_cmd_scratch,
+	&ctl_cmd_drops,
 	&ctl_cmd_restore_backup,
 	&ctl_cmd_connect_copy,
 	&ctl_cmd_upgrade,

@@ -157,10 +157,10 @@ run_apply(CtlOptions *options)
 
 	if (restore_kind != NULL)
 		apply.intent = pg_strcasecmp(restore_kind, "copy") == 0 ? CTL_MAY_COPY : CTL_MAY_REPLACE;
-	else if (ctl_given_target.time != NULL || ctl_given_target.timeline != 0 ||
-			 ctl_given_target.backup != NULL ||
-			 options->allow_data_loss)
-		return ctl_wrong_usage("options --target-time, --target-timeline, --backup and --allow-data-loss need --restore");
+	else if (ctl_has_target(&ctl_given_target) || ctl_given_target.is_inclusive ||
+			 ctl_given_target.timeline != 0 ||
+			 ctl_given_target.backup != NULL || options->allow_data_loss)
+		return ctl_wrong_usage("a target, --backup and --allow-data-loss need --restore");
 	else
 		apply.intent = create ? CTL_MAY_CREATE : CTL_MAY_JOIN;
 	if (apply.intent == CTL_MAY_REPLACE && restore.from != NULL)

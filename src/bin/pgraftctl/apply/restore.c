@@ -108,7 +108,7 @@ check_source(const CtlApply *apply)
 
 	export_source(apply);
 	stanza = ctl_read_stanza(NULL);
-	if (stanza.error != NULL || !stanza.has_backup)
+	if ((stanza.error != NULL && apply->intent != CTL_MAY_COPY) || !stanza.has_backup)
 	{
 		pg_log_error("found no backup to restore: %s", stanza.error != NULL ? stanza.error : "the repository has none");
 		pg_log_error_hint("Check %s, and that the repository is mounted.",
@@ -160,7 +160,6 @@ static bool
 recover_backup(const CtlApply *apply)
 {
 	const char *directory = apply->facts->data_directory;
-	const char *target = apply->restore.target.time;
 	CtlReplay	replay = {
 		.directory = ctl_half_copy(directory), .spool = pgraft_own_path(directory, "pgraft-spool"),
 		.allows_loss = apply->options->allow_data_loss, .replaces_source = apply->intent == CTL_MAY_REPLACE
@@ -183,7 +182,7 @@ recover_backup(const CtlApply *apply)
 	}
 	ctl_adapt_catalogs(apply, replay.connection);
 	return ctl_end_replay(&replay) && ctl_install_restored_data(apply, &replay) &&
-		ctl_report_item(CTL_ITEM_CHANGED, "restore", psprintf("up to %s", target != NULL ? target : "the end of the archive"));
+		ctl_report_item(CTL_ITEM_CHANGED, "restore", psprintf("up to %s", ctl_describe_target(&apply->restore.target)));
 }
 
 /* Refuses a backup whose dump names another cluster, unless the operator has chosen it. */

@@ -16,10 +16,15 @@
 /* Returns a "restore_command" whose pgBackRest asks only these repositories, as in "1 3". */
 extern char *ctl_restrict_command(const char *command, const char *repositories);
 
-/* Returns the text of a configuration file without such an entry.  Returns the same pointer if it has none. */
+/*
+ * Returns the text of a configuration file without such an entry.  Returns the same pointer if it has none.
+ */
 extern const char *ctl_without_restriction(const char *text);
 
-/* Takes back that entry and the recovery target after its recovery has ended, so that later backups lack it. */
+/*
+ * Takes back that entry and the recovery target after its recovery has ended, so that later backups lack
+ * it.
+ */
 extern void ctl_forget_target(const char *data_directory);
 
 #endif							/* PGRAFTCTL_RECOVERY_SETTINGS_H */

@@ -28,10 +28,7 @@ ctl_restore_arguments(const CtlApply *apply)
 
 	if (ctl_restores(apply->intent))
 		appendPQExpBufferStr(text, apply->intent == CTL_MAY_REPLACE ? REPLACE_OPTION : " --restore copy");
-	ctl_append_argument(text, "target-time", apply->restore.target.time);
-	if (apply->restore.target.timeline != 0)
-		appendPQExpBuffer(text, " --target-timeline %d", apply->restore.target.timeline);
-	ctl_append_argument(text, "backup", apply->restore.target.backup);
+	ctl_append_target(text, &apply->restore.target);
 	return text->data;
 }
 

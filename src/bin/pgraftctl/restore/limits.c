@@ -17,7 +17,6 @@
 #include "cluster/cluster.h"
 #include "restore/restore.h"
 
-#define ORIGINS (PG_MAJORVERSION_NUM >= 18 ? "max_active_replication_origins" : "max_replication_slots")
 #define DEFAULT_ORIGINS 10
 #define DEFAULT_LOCKS 64
 
@@ -45,7 +44,7 @@ ctl_put_limits(CtlSettings *settings, const CtlLimits *limits)
 	ctl_put_setting(settings, "max_prepared_transactions", psprintf("%d", limits->prepared));
 	ctl_put_setting(settings, "max_locks_per_transaction", psprintf("%d", limits->locks));
 	ctl_put_setting(settings, "track_commit_timestamp", limits->tracks_commits ? "on" : "off");
-	ctl_put_setting(settings, ORIGINS, psprintf("%d", PG_UINT16_MAX));
+	ctl_put_setting(settings, CTL_ORIGINS_SETTING, psprintf("%d", PG_UINT16_MAX));
 }
 
 char *
@@ -53,7 +52,8 @@ ctl_required_settings(const CtlLimits *limits, PGconn *recovered, const char *di
 {
 	int			origins = ctl_number_of(ctl_value_or_empty(ctl_query(recovered, "SELECT count(*) FROM pg_replication_origin",
 																	 0, NULL, CTL_OR_EXIT)));
-	const char *shared = ctl_conf_get(ctl_read_or_empty(ctl_paths(directory)->cluster_conf), ORIGINS);
+	const char *shared = ctl_conf_get(ctl_read_or_empty(ctl_paths(directory)->cluster_conf),
+									  CTL_ORIGINS_SETTING);
 	PQExpBuffer text = createPQExpBuffer();
 
 	if (limits->prepared > 0)
@@ -63,6 +63,6 @@ ctl_required_settings(const CtlLimits *limits, PGconn *recovered, const char *di
 	if (limits->tracks_commits)
 		appendPQExpBufferStr(text, "track_commit_timestamp = on\n");
 	if (origins > DEFAULT_ORIGINS)
-		appendPQExpBuffer(text, "%s = %d\n", ORIGINS, Max(origins + DEFAULT_ORIGINS, ctl_number_of(shared != NULL ? shared : "")));
+		appendPQExpBuffer(text, "%s = %d\n", CTL_ORIGINS_SETTING, Max(origins + DEFAULT_ORIGINS, ctl_number_of(shared != NULL ? shared : "")));
 	return ctl_finish_buffer(text);
 }

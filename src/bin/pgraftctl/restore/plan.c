@@ -1,10 +1,10 @@
 /*-------------------------------------------------------------------------
  *
  * plan.c
- *	  Chooses the backup and the timeline for a target, checks the archive, and restores the files.
+ *	  Chooses the backup for a target, checks the archive, and restores the files.
  *
- * pgBackRest would take the newest backup before the target, and PostgreSQL the latest timeline.  After an
- * earlier restore either can be wrong: the backup may lie on an abandoned timeline, and so may the target.
+ * pgBackRest would take the newest backup before the target.  After an earlier restore, that may lie on an
+ * abandoned timeline.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -32,44 +32,59 @@ typedef struct Planner
 	const CtlStanza *stanza;
 	const CtlTarget *target;
 	const CtlBackup *newest;	/* that ended before the target */
-	CtlWalArchive archive;
-	CtlHistory	history;
+	CtlArchivedWal *wal;		/* that of the recovery */
 } Planner;
+
+/* The kinds of backup, the best first */
+typedef enum Rank
+{
+	RANK_GOOD,
+	RANK_DAMAGED,
+	RANK_COLD,
+	N_RANKS
+} Rank;
 
 static bool has_read(const Planner *planner, bool succeeded);
 static bool check_target(const CtlTarget *target);
 static bool check_repositories(const CtlStanza *stanza, bool one_suffices);
+static const char *readable_repositories(const CtlStanza *stanza);
 static bool find_newest(Planner *planner);
-static bool precedes_target(const CtlTarget *target, const CtlBackup *backup);
+static bool fits_target(const Planner *planner, const CtlBackup *backup);
+static bool is_of_database(const Planner *planner, const CtlBackup *backup);
 static bool check_database(const Planner *planner);
-static bool choose_timeline(Planner *planner);
-static bool find_timeline_in_use(Planner *planner);
-static bool inspect_fork(Planner *planner, const char *text, bool *abandons);
-static bool is_after_target(const Planner *planner, const CtlArchivedFile *history);
+static bool search_target(const Planner *planner);
 static bool choose_backup(Planner *planner, bool allows_loss);
-static const CtlBackup *find_in_history(const Planner *planner, int repository);
+static const CtlBackup *find_in_history(const Planner *planner, int repository, Rank rank);
 static bool inspect_wal(Planner *planner, const CtlBackup *backup, bool *falls_short);
 static int	find_segment_size(const Planner *planner);
-static const char *format_time(time_t seconds);
 static bool refuses_damaged_pages(void);
 
 bool
 ctl_plan_recovery(CtlRecovery *recovery, const CtlStanza *stanza, const CtlTarget *target, bool allows_loss)
 {
-	Planner		planner = {.recovery = recovery, .stanza = stanza, .target = target};
+	Planner		planner = {.recovery = recovery, .stanza = stanza, .target = target,
+	.wal = &recovery->wal};
+	bool		is_searched = ctl_has_target(target) && target->time == NULL;
 
 	*recovery = (CtlRecovery) {.target = *target, .later_restores = "", .last_segment = ""};
-	if (!check_target(target))
+	if (!check_target(target) ||
+		!has_read(&planner, check_repositories(stanza, ctl_has_target(target) || allows_loss)))
 		return false;
-	recovery->is_unreadable = !check_repositories(stanza, target->time != NULL || allows_loss);
-	if (recovery->is_unreadable)
-		return false;
-	if (target->other_type != NULL)
+	recovery->repositories = readable_repositories(stanza);
+	if (target->other_type != NULL && !is_searched)
 		return true;
-	return find_newest(&planner) && check_database(&planner) &&
-		has_read(&planner, ctl_open_wal_archive(&planner.archive, stanza,
-												ctl_database_of(stanza, planner.newest), 0) &&
-				 choose_timeline(&planner)) && choose_backup(&planner, allows_loss);
+	if (!find_newest(&planner) || !check_database(&planner))
+		return false;
+	recovery->wal.archive = pg_malloc(sizeof(CtlWalArchive));
+	recovery->wal.segment_size = find_segment_size(&planner);
+	recovery->wal.names_repository = recovery->repositories != NULL;
+	if (is_searched && (recovery->wal.segment_size == 0 || planner.newest->stop_lsn == 0))
+		return target->other_type != NULL ||
+			ctl_fail("backup %s does not record its position in the WAL, so its target must be a time", planner.newest->label);
+	recovery->database = ctl_database_of(stanza, planner.newest);
+	return has_read(&planner, ctl_open_wal_archive(recovery->wal.archive, stanza, recovery->database, 0) &&
+					ctl_choose_timeline(recovery, planner.newest)) &&
+		(!is_searched || search_target(&planner)) && choose_backup(&planner, allows_loss);
 }
 
 /* Records whether a read of the repository has succeeded, and returns that. */
@@ -80,7 +95,7 @@ has_read(const Planner *planner, bool succeeded)
 	return succeeded;
 }
 
-/* Checks that the target has passed. */
+/* Checks that the target is possible, and has passed. */
 static bool
 check_target(const CtlTarget *target)
 {
@@ -90,7 +105,8 @@ check_target(const CtlTarget *target)
 		pg_log_error_hint("Check its time zone.");
 		return false;
 	}
-	return true;
+	return !target->is_inclusive || target->xid != 0 || target->lsn != 0 ||
+		ctl_fail("option --target-inclusive needs --target-xid or --target-lsn");
 }
 
 /* Checks that there are backups.  A repository that cannot be read may have newer ones, or more WAL. */
@@ -107,11 +123,27 @@ check_repositories(const CtlStanza *stanza, bool one_suffices)
 	if (stanza->error != NULL)
 		ctl_log(one_suffices ? PG_LOG_WARNING : PG_LOG_ERROR, PG_LOG_PRIMARY, "could not read one of the repositories: %s", stanza->error);
 	if (stanza->error != NULL && !one_suffices)
-		pg_log_error_hint("It may have newer data.  To do without it, give a target time, or add --allow-data-loss.");
+		pg_log_error_hint("It may have newer data.  To do without it, give a target, or add --allow-data-loss.");
 	return stanza->error == NULL || one_suffices;
 }
 
-/* Finds the backup that was named, or else the newest one before the target.  That decides the database. */
+/* Returns the numbers of the repositories that could be read, or NULL if all could. */
+static const char *
+readable_repositories(const CtlStanza *stanza)
+{
+	PQExpBuffer keys = createPQExpBuffer();
+	int			n = 0;
+
+	for (int i = 0; i < stanza->n_repositories; i++)
+		if (stanza->repositories[i].error == NULL)
+			appendPQExpBuffer(keys, n++ > 0 ? " %d" : "%d", stanza->repositories[i].key);
+	return n < stanza->n_repositories ? ctl_finish_buffer(keys) : NULL;
+}
+
+/*
+ * Finds the backup that was named, or else the newest one before the target.  That decides the database.  A
+ * cold backup counts only if its database has no other.
+ */
 static bool
 find_newest(Planner *planner)
 {
@@ -124,28 +156,45 @@ find_newest(Planner *planner)
 		const CtlBackup *backup = &stanza->backups[i];
 
 		earliest = Min(earliest, backup->stop_time);
-		if ((target->backup != NULL ? strcmp(backup->label, target->backup) == 0 :
-			 precedes_target(target, backup)) &&
+		if (fits_target(planner, backup) &&
 			(planner->newest == NULL || backup->stop_time > planner->newest->stop_time))
 			planner->newest = backup;
 	}
+	for (int i = stanza->n_backups - 1; i >= 0 && planner->newest != NULL &&
+		 ctl_is_cold(planner->newest); i--)
+		if (fits_target(planner, &stanza->backups[i]) && is_of_database(planner, &stanza->backups[i]))
+			planner->newest = ctl_is_cold(&stanza->backups[i]) ? planner->newest : &stanza->backups[i];
 	if (planner->newest != NULL && (target->time == NULL || planner->newest->stop_time <= target->seconds))
 		return true;
 	if (planner->newest != NULL)
-		return ctl_fail("backup %s ended at %s, after the target", target->backup, format_time(planner->newest->stop_time));
+		return ctl_fail("backup %s ended at %s, after the target", target->backup,
+						ctl_format_target_time(planner->newest->stop_time * USECS_PER_SEC));
 	if (target->backup != NULL)
 		pg_log_error("the repository has no backup \"%s\"", target->backup);
 	else
-		pg_log_error("no backup ended before the target: the earliest target is %s", format_time(earliest + 1));
+		pg_log_error("no backup ended before the target: the earliest target is %s", ctl_format_target_time((earliest + 1) * USECS_PER_SEC));
 	pg_log_error_hint("\"pgbackrest info\" lists the backups.");
 	return false;
 }
 
-/* The end of a backup is rounded down to seconds. */
+/* Returns whether a backup was named, or else ends before the target.  Its time is rounded down. */
 static bool
-precedes_target(const CtlTarget *target, const CtlBackup *backup)
+fits_target(const Planner *planner, const CtlBackup *backup)
 {
-	return target->time == NULL || backup->stop_time < target->seconds;
+	const CtlTarget *target = planner->target;
+	uint64		stop = planner->recovery->stop.lsn;
+
+	if (stop != 0 && (backup->stop_lsn == 0 || backup->stop_lsn > stop))
+		return false;
+	return target->backup != NULL ? strcmp(backup->label, target->backup) == 0 :
+		target->time == NULL || backup->stop_time < target->seconds;
+}
+
+static bool
+is_of_database(const Planner *planner, const CtlBackup *backup)
+{
+	return ctl_is_same_database(ctl_database_of(planner->stanza, backup),
+								ctl_database_of(planner->stanza, planner->newest));
 }
 
 /* Checks that this program can recover that database, and that no newer one is meant. */
@@ -172,104 +221,51 @@ check_database(const Planner *planner)
 	return false;
 }
 
-/* Sets the timeline to follow, and reads its history. */
+/* Finds a transaction, an LSN or a restore point, and follows its timeline. */
 static bool
-choose_timeline(Planner *planner)
+search_target(const Planner *planner)
 {
-	int			given = planner->target->timeline;
-	const CtlArchivedFile *file;
-
-	planner->history.timeline = given > 0 ? (uint32) given : ctl_timeline_of(planner->newest->last_segment);
-	if ((given == 0 || given == CTL_LATEST_TIMELINE) && !find_timeline_in_use(planner))
-		return false;
-	planner->recovery->timeline = planner->history.timeline;
-	file = ctl_find_history(&planner->archive, planner->history.timeline);
-	planner->history.text = file != NULL ? ctl_read_history(file) : "";
-	return planner->history.text != NULL;
-}
-
-/* Advances the timeline to the last one before a restore that came after the target. */
-static bool
-find_timeline_in_use(Planner *planner)
-{
+	const CtlStanza *stanza = planner->stanza;
 	CtlRecovery *recovery = planner->recovery;
-	uint32		last = 0;
+	const CtlBackup **backups = pg_malloc0(sizeof(CtlBackup *) * (stanza->n_backups + 1));
+	int			n = 0;
 
-	for (int i = 0; i < planner->archive.n_histories; i++)
-		last = Max(last, ctl_timeline_of(planner->archive.histories[i].name));
-	for (uint32 next = planner->history.timeline + 1; next <= last; next++)
-	{
-		const CtlArchivedFile *file = ctl_find_history(&planner->archive, next);
-		const char *text = file != NULL ? ctl_read_history(file) : "";
-		bool		abandons = false;
-
-		if (text == NULL ||
-			(ctl_number_of(text) != 0 && is_after_target(planner, file) &&
-			 !inspect_fork(planner, text, &abandons)))
-			return false;
-		if (abandons)
-		{
-			recovery->later_restores = psprintf("%s%s", recovery->later_restores, text);
-			recovery->next_timeline = recovery->next_timeline != 0 ? recovery->next_timeline : next;
-		}
-
-		/* the file of a skipped timeline has no parent */
-		if (recovery->next_timeline == 0 && ctl_number_of(text) != 0)
-			planner->history.timeline = next;
-	}
-	return true;
+	for (int i = 0; i < stanza->n_backups; i++)
+		if (fits_target(planner, &stanza->backups[i]) && is_of_database(planner, &stanza->backups[i]) &&
+			stanza->backups[i].stop_lsn != 0)
+			backups[n++] = &stanza->backups[i];
+	if (!ctl_search_target(recovery, backups))
+		return false;
+	recovery->timeline = recovery->wal.history.timeline;
+	recovery->target.seconds = (time_t) (recovery->stop.time / USECS_PER_SEC);
+	return has_read(planner, ctl_find_later_restores(recovery));
 }
 
 /*
- * Sets *abandons if the timeline with this history leaves out WAL of the one in use.  Not only a recovery
- * target does so, but also a recovery that has ended at a gap, or a forced promotion.
+ * Takes the first repository whose newest backup in that history leads to the target, and checks that.  A
+ * worse backup must be newer to be tried.
  */
-static bool
-inspect_fork(Planner *planner, const char *text, bool *abandons)
-{
-	CtlHistory	in_use = {planner->history.timeline, ""};
-	int			size = find_segment_size(planner);
-	CtlWalRun	run = {0};
-
-	if (!ctl_ends_at_target(text) && size != 0 &&
-		!ctl_follow_wal(&planner->archive, in_use, size, ctl_last_fork(text) / size + 1, &run))
-		return false;
-	*abandons = ctl_ends_at_target(text) || run.last != NULL || run.later != NULL;
-	return true;
-}
-
-/*
- * Returns whether a timeline began after the target time.  If its cluster has not said so, the age of the
- * history file decides, which is archived a little later.  The abandoned timeline has no commit from that
- * interval, so a wrong answer fails the recovery instead of returning other data.
- */
-static bool
-is_after_target(const Planner *planner, const CtlArchivedFile *history)
-{
-	const CtlTarget *target = planner->target;
-
-	if (target->timeline == CTL_LATEST_TIMELINE)
-		return false;
-	if (target->system_id != NULL && strcmp(target->system_id, history->database->system_id) == 0)
-		return ctl_timeline_of(history->name) > target->last_timeline;
-	return target->time != NULL && history->time >= target->seconds;
-}
-
-/* Takes the first repository whose newest backup in that history leads to the target. */
 static bool
 choose_backup(Planner *planner, bool allows_loss)
 {
+	const CtlStanza *stanza = planner->stanza;
 	CtlRecovery *recovery = planner->recovery;
 	bool		falls_short = true;
 
-	for (int i = 0; i < planner->stanza->n_repositories && falls_short; i++)
+	for (int i = 0; i < N_RANKS * stanza->n_repositories && falls_short; i++)
 	{
-		const CtlBackup *backup = find_in_history(planner, planner->stanza->repositories[i].key);
+		const CtlBackup *backup = find_in_history(planner,
+												  stanza->repositories[i % stanza->n_repositories].key,
+												  i / stanza->n_repositories);
 
 		if (backup != NULL && (recovery->backup == NULL || backup->stop_time > recovery->backup->stop_time) &&
 			!has_read(planner, inspect_wal(planner, backup, &falls_short)))
 			return false;
 	}
+	if (recovery->backup == NULL && recovery->stop.lsn != 0)
+		return ctl_fail("%s ended before the target, which is at %s on timeline %u",
+						planner->target->backup != NULL ? "that backup has not" : "no backup",
+						ctl_format_lsn(recovery->stop.lsn), recovery->timeline);
 	if (recovery->backup == NULL)
 	{
 		pg_log_error("%s in the history of timeline %u", planner->target->backup != NULL ? "that backup is not" :
@@ -278,46 +274,40 @@ choose_backup(Planner *planner, bool allows_loss)
 						  planner->newest->label, ctl_timeline_of(planner->newest->last_segment));
 		return false;
 	}
-	if (!falls_short || (planner->target->time != NULL && allows_loss))
-		return true;
-	if (planner->target->time != NULL)
+	if (falls_short && recovery->stop.lsn != 0)
 	{
 		ctl_explain_missed_target(recovery, true);
-		pg_log_error_hint("If the times of the repository's files are wrong, let the recovery decide with --allow-data-loss.");
+		return false;
 	}
-	else if (allows_loss)
-		pg_log_warning("%s", recovery->gap);
-	else
-	{
-		pg_log_error("%s", recovery->gap);
+	if (ctl_has_target(planner->target))
+		return !ctl_knows_wal(recovery) || ctl_check_stop(recovery, allows_loss);
+	if (falls_short)
+		ctl_log(allows_loss ? PG_LOG_WARNING : PG_LOG_ERROR, PG_LOG_PRIMARY, "%s", recovery->gap);
+	if (falls_short && !allows_loss)
 		pg_log_error_hint("Put the missing WAL into the repository, and retry the command.  To lose what follows the gap, add --allow-data-loss.");
-	}
-	return planner->target->time == NULL && allows_loss;
+	return !falls_short || allows_loss;
 }
 
-/* Returns a repository's newest backup that fits the target, the database and the history, or NULL. */
+/* Returns a repository's newest backup of a rank that fits the target and the history, or NULL. */
 static const CtlBackup *
-find_in_history(const Planner *planner, int repository)
+find_in_history(const Planner *planner, int repository, Rank rank)
 {
-	const CtlStanza *stanza = planner->stanza;
-	const CtlTarget *target = planner->target;
-
-	for (int i = stanza->n_backups - 1; i >= 0; i--)
+	for (int i = planner->stanza->n_backups - 1; i >= 0; i--)
 	{
-		const CtlBackup *backup = &stanza->backups[i];
+		const CtlBackup *backup = &planner->stanza->backups[i];
 
-		if (backup->repository == repository &&
-			(target->backup != NULL ? strcmp(backup->label, target->backup) == 0 :
-			 precedes_target(target, backup)) &&
-			ctl_is_same_database(ctl_database_of(stanza, backup), ctl_database_of(stanza, planner->newest)) &&
-			ctl_backup_is_in_history(backup, planner->history))
+		if (backup->repository == repository && fits_target(planner, backup) &&
+			is_of_database(planner, backup) &&
+			(ctl_is_cold(backup) ? rank == RANK_COLD && ctl_is_cold(planner->newest) :
+			 rank == (backup->is_damaged ? RANK_DAMAGED : RANK_GOOD) &&
+			 ctl_backup_is_in_history(backup, planner->wal->history)))
 			return backup;
 	}
 	return NULL;
 }
 
 /*
- * Plans with this backup, and sets *falls_short if its WAL certainly ends too early.  A segment that was
+ * Plans with this backup, and sets *falls_short if its WAL seems to end too early.  A segment that was
  * archived before the target has no later commit.  A copied repository has later times, or meaningless
  * ones.
  */
@@ -325,7 +315,8 @@ static bool
 inspect_wal(Planner *planner, const CtlBackup *backup, bool *falls_short)
 {
 	CtlRecovery *recovery = planner->recovery;
-	int			size = find_segment_size(planner);
+	const CtlArchivedWal *wal = planner->wal;
+	int			size = wal->segment_size;
 	CtlWalRun	run;
 
 	recovery->backup = backup;
@@ -333,27 +324,32 @@ inspect_wal(Planner *planner, const CtlBackup *backup, bool *falls_short)
 	recovery->last_segment = "";
 	recovery->gap = NULL;
 	*falls_short = false;
-	if (size == 0)
+	if (!ctl_knows_wal(recovery))
 	{
-		pg_log_warning("the size of the WAL segments is unknown, so a gap in the archive cannot be detected");
+		pg_log_warning("the position of backup %s in the WAL is unknown, so the archive cannot be checked", backup->label);
 		return true;
 	}
-	if (!ctl_follow_wal(&planner->archive, planner->history, size,
-						ctl_segment_number(backup->first_segment, size), &run))
+	if (!ctl_follow_wal(wal->archive, wal->history, size, ctl_segment_number(backup->first_segment, size),
+						&run))
 		return false;
 	if (run.last != NULL)
 		recovery->last_segment = pg_strdup(run.last->name);
 	if (run.later != NULL || run.last == NULL)
 		recovery->gap = psprintf("recovery ends at a gap: the archive lacks %s%s",
-								 ctl_segment_in(planner->history, run.end, size),
+								 ctl_segment_in(wal->history, run.end, size),
 								 run.later != NULL ? psprintf(", but has %s", run.later->name) : "");
-	else if (planner->target->time == NULL &&
+	else if (!ctl_has_target(planner->target) &&
 			 (planner->target->timeline == 0 || planner->target->timeline == CTL_LATEST_TIMELINE) &&
-			 planner->archive.last_timeline > recovery->timeline)
+			 wal->archive->last_timeline > recovery->timeline)
 		recovery->gap = psprintf("recovery ends at a gap: the archive has WAL of timeline %u, but lacks its history file",
-								 planner->archive.last_timeline);
-	*falls_short = planner->target->time == NULL || run.last == NULL ? recovery->gap != NULL :
-		run.last->time < planner->target->seconds && run.last->time >= backup->stop_time - SECS_PER_HOUR;
+								 wal->archive->last_timeline);
+	if (recovery->stop.lsn != 0 && run.last != NULL)
+		*falls_short = ctl_segment_number(run.last->name, size) < recovery->stop.lsn / size;
+	else if (planner->target->time != NULL && run.last != NULL)
+		*falls_short = run.last->time < planner->target->seconds &&
+			run.last->time >= backup->stop_time - SECS_PER_HOUR;
+	else
+		*falls_short = recovery->gap != NULL;
 	return true;
 }
 
@@ -373,7 +369,7 @@ find_segment_size(const Planner *planner)
 		uint64		lsn = i % 2 == 0 ? backup->start_lsn : backup->stop_lsn - 1;
 
 		if (backup->stop_lsn == 0 || strcmp(name + CTL_SEGMENT_LENGTH - 8, "00000000") == 0 ||
-			!ctl_is_same_database(ctl_database_of(stanza, backup), ctl_database_of(stanza, planner->newest)))
+			!is_of_database(planner, backup))
 			continue;
 		for (int64 size = WalSegMinSize; size <= WalSegMaxSize; size *= 2)
 			if (ctl_segment_number(name, (int) size) == lsn / size)
@@ -388,47 +384,32 @@ ctl_print_recovery(const CtlRecovery *recovery)
 	if (recovery->backup == NULL)
 		return;
 	ctl_progress("Recovery leads from backup %s to %s, following timeline %u%s.\n", recovery->backup->label,
-				 recovery->target.time != NULL ? recovery->target.time : "the end of the archive", recovery->timeline,
+				 ctl_describe_target(&recovery->target), recovery->timeline,
 				 recovery->next_timeline != 0 ? ", which a restore has abandoned since" : "");
-}
-
-/* The backup's own timeline may have no history file in the archive. */
-const char *
-ctl_target_timeline(const CtlRecovery *recovery)
-{
-	return recovery->timeline == ctl_timeline_of(recovery->backup->first_segment) ? "current" :
-		psprintf("%u", recovery->timeline);
+	if (recovery->stop.time != 0)
+		ctl_progress("That was at %s.\n", ctl_format_target_time(recovery->stop.time));
 }
 
 void
-ctl_explain_missed_target(const CtlRecovery *recovery, bool has_read_all)
+ctl_put_target(CtlSettings *settings, const CtlRecovery *recovery)
 {
-	const char *reason = recovery->gap != NULL ? recovery->gap :
-		psprintf("the archive has no commit after the target on timeline %u", recovery->timeline);
+	const CtlStop *stop = &recovery->stop;
+	const char *name = stop->lsn != 0 ? "recovery_target_lsn" : "recovery_target_time";
+	const char *value = stop->lsn != 0 ? ctl_format_lsn(stop->lsn) : recovery->target.time;
 
-	if (has_read_all)
-		pg_log_error("%s", reason);
-	else
-		pg_log_error_detail("Unless the server's log names another cause, %s.", reason);
-	if (recovery->gap != NULL)
-	{
-		pg_log_error_hint("Put the missing WAL into the repository, or choose a target before the gap, or after a later backup.");
-		return;
-	}
-	pg_log_error_hint("A target must lie before the last archived commit.  Choose an earlier one.");
-	if (recovery->next_timeline != 0)
-		pg_log_error_hint("A restore has abandoned timeline %u.  For the data after that restore, choose timeline %u or a later one.",
-						  recovery->timeline, recovery->next_timeline);
-}
+	for (char *const *other = CTL_WORDS("recovery_target", "recovery_target_lsn", "recovery_target_name",
+										"recovery_target_time", "recovery_target_xid"); *other != NULL; other++)
+		if (strcmp(*other, name) != 0)
+			ctl_put_setting(settings, *other, "");
+	ctl_put_setting(settings, name, value != NULL ? value : "");
+	ctl_put_setting(settings, "recovery_target_inclusive",
+					(stop->lsn != 0 ? stop->is_inclusive : !recovery->target.excludes_time) ? "on" : "off");
 
-static const char *
-format_time(time_t seconds)
-{
-	char		text[64];
-	struct tm	fields;
-
-	(void) strftime(text, sizeof(text), "%Y-%m-%d %H:%M:%S+00", gmtime_r(&seconds, &fields));
-	return pg_strdup(text);
+	/* the backup's own timeline may have no history file in the archive */
+	ctl_put_setting(settings, "recovery_target_timeline",
+					recovery->timeline == ctl_timeline_of(recovery->backup->first_segment) ? "current" :
+					psprintf("%u", recovery->timeline));
+	ctl_put_setting(settings, "recovery_target_action", "promote");
 }
 
 bool
@@ -440,16 +421,17 @@ ctl_restore_files(const CtlRecovery *recovery, const char *directory, bool allow
 
 	ctl_pass_variable(&child, "PGBACKREST_PG1_PATH", directory);
 	ctl_pass_variable(&child, "PGBACKREST_DELTA", ctl_directory_is_empty(directory) ? "n" : "y");
-	ctl_pass_variable(&child, "PGBACKREST_TYPE",
-					  target->time != NULL ? "time" : target->other_type != NULL ? target->other_type : "default");
-	if (target->time != NULL)
-		ctl_pass_variable(&child, "PGBACKREST_TARGET", target->time);
+	ctl_pass_variable(&child, "PGBACKREST_TYPE", recovery->backup == NULL ? target->other_type : "default");
 	if (label != NULL)
 		ctl_pass_variable(&child, "PGBACKREST_SET", label);
 
 	/* pgBackRest may refuse a backup that the latest timeline lacks */
 	if (recovery->backup != NULL)
 		ctl_pass_variable(&child, "PGBACKREST_TARGET_TIMELINE", "current");
+
+	/* as an argument, it would also restrict the "restore_command" */
+	if (recovery->backup != NULL)
+		ctl_pass_variable(&child, "PGBACKREST_REPO", psprintf("%d", recovery->backup->repository));
 	if (allows_loss && refuses_damaged_pages())
 		ctl_pass_variable(&child, "PGBACKREST_CHECKSUM_PAGE_ERROR", "n");
 	ctl_pass_process_limit(&child, "restore");

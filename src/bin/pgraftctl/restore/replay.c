@@ -39,9 +39,13 @@ bool
 ctl_plan_replay(CtlReplay *replay, const CtlTarget *target)
 {
 	CtlStanza  *stanza = pg_malloc(sizeof(CtlStanza));
+	CtlTarget	checked = *target;
 
 	*stanza = ctl_read_stanza(NULL);
-	if (ctl_plan_recovery(&replay->recovery, stanza, target, replay->allows_loss))
+
+	/* a replacement locks the old members out before its recovery */
+	checked.checks_all_wal |= replay->replaces_source;
+	if (ctl_plan_recovery(&replay->recovery, stanza, &checked, replay->allows_loss))
 		return true;
 	replay->is_refused = !replay->recovery.is_unreadable;
 	return false;
@@ -122,7 +126,7 @@ ctl_replay_archive(CtlReplay *replay)
 													 " options='-c default_transaction_read_only=off -c log_statement=none"
 													 " -c log_min_duration_statement=-1'", (int) replay->postmaster.pid));
 	if (replay->connection == NULL ||
-		!(recovery->target.time != NULL ? check_repetition(replay) : check_end(replay)))
+		!(ctl_has_target(&recovery->target) ? check_repetition(replay) : check_end(replay)))
 	{
 		(void) ctl_end_child(&replay->postmaster, SIGINT);
 		return false;
@@ -156,7 +160,8 @@ recover(CtlReplay *replay)
 		replay->is_refused = true;
 		pg_log_error("the recovery has failed");
 		pg_log_error_hint("See the server's messages above.  If the backup is damaged, choose an older one from \"pgbackrest info\".");
-		if (recovery->target.time != NULL && ctl_has_line(fetched_files(replay), recovery->last_segment))
+		if (recovery->target.time != NULL && !recovery->stop.is_reached &&
+			ctl_has_line(fetched_files(replay), recovery->last_segment))
 			ctl_explain_missed_target(recovery, true);
 		return false;
 	}
@@ -174,11 +179,13 @@ run_recovery(CtlReplay *replay)
 										  CTL_WORDS("--unix_socket_directories=.", "--hot_standby=off",
 													"--recovery_target_action=promote", "--recovery_min_apply_delay=0"));
 
+	if (fetch != NULL && replay->recovery.repositories != NULL)
+		fetch = ctl_restrict_command(fetch, replay->recovery.repositories);
 	ctl_put_setting(&settings, "data_directory", directory);
 	ctl_put_setting(&settings, "hba_file", psprintf("%s/" HBA_FILE, directory));
 	ctl_put_setting(&settings, "restore_command", psprintf("%s && echo %%f >>" FETCHED_LIST, fetch != NULL ? fetch : "false"));
 	if (replay->recovery.backup != NULL)
-		ctl_put_setting(&settings, "recovery_target_timeline", ctl_target_timeline(&replay->recovery));
+		ctl_put_target(&settings, &replay->recovery);
 	for (int i = 0; i < settings.n; i++)
 		argv = ctl_more_arguments(argv, CTL_WORDS(psprintf("--%s=%s", settings.names[i], settings.values[i])));
 	replay->postmaster = (CtlChild) {.output = CTL_OUTPUT_LOGGED, .lifetime = CTL_STOPS_WITH_US};
@@ -232,7 +239,7 @@ check_repetition(CtlReplay *replay)
 	if (!ctl_read_own_history(replay->directory, new_timeline(replay), &history))
 		return false;
 
-	/* the reason has the time of the first commit that was left out */
+	/* the reason has the time or the position of the stop */
 	reason = ctl_last_reason(history);
 	if (!replay->replaces_source || replay->allows_loss || reason == NULL ||
 		strstr(replay->recovery.later_restores, psprintf("\t%s\n", reason)) == NULL)

@@ -18,10 +18,12 @@
 
 #include "cluster/search.h"
 #include "datadir/datadir.h"
-#include "repository/repository.h"
+#include "datadir/recovery_settings.h"
+#include "repository/wal_reader.h"
 #include "util/spawn.h"
 
 extern const CtlCommand ctl_cmd_connect_copy;
+extern const CtlCommand ctl_cmd_drops;
 extern const CtlCommand ctl_cmd_restore;
 extern const CtlCommand ctl_cmd_restore_backup;
 extern const CtlCommand ctl_cmd_scratch;
@@ -37,9 +39,15 @@ typedef struct CtlTarget
 {
 	const char *time;			/* in UTC */
 	time_t		seconds;		/* the same, rounded down */
+	bool		excludes_time;	/* a commit at exactly that time is left out */
+	uint64		lsn;
+	uint32		xid;
+	bool		is_inclusive;	/* of that transaction, or the record at that
+								 * LSN */
+	const char *name;			/* of a restore point */
 	int			timeline;
 	const char *backup;			/* its label */
-	const char *other_type;		/* of a target that only pgBackRest reads */
+	const char *other_type;		/* of a target in pgBackRest's variables */
 	char	  **command_line;	/* for the pgraftctl of the backup's major
 								 * version */
 	bool		checks_all_wal; /* because a failed recovery would cost data */
@@ -47,17 +55,24 @@ typedef struct CtlTarget
 	/* see ctl_complete_target() */
 	const char *system_id;
 	uint32		last_timeline;	/* that had begun at that time */
+	const char *beginnings;		/* a timeline and its first LSN in each line */
 } CtlTarget;
 
-/* What the next three options have set */
+/* What the options in CTL_OPTS_TARGET have set */
 extern CtlTarget ctl_given_target;
 
 extern const CtlOption ctl_opt_target_time;
+extern const CtlOption ctl_opt_target_xid;
+extern const CtlOption ctl_opt_target_lsn;
+extern const CtlOption ctl_opt_target_name;
+extern const CtlOption ctl_opt_target_inclusive;
 extern const CtlOption ctl_opt_target_timeline;
 extern const CtlOption ctl_opt_backup;
 extern const CtlOption ctl_opt_allow_gap;
 
-#define CTL_OPTS_TARGET &ctl_opt_target_time, &ctl_opt_target_timeline, &ctl_opt_backup
+#define CTL_OPTS_TARGET \
+	&ctl_opt_target_time, &ctl_opt_target_xid, &ctl_opt_target_lsn, &ctl_opt_target_name, \
+	&ctl_opt_target_inclusive, &ctl_opt_target_timeline, &ctl_opt_backup
 
 /* Converts a time with a zone to UTC for pgBackRest, and sets *seconds.  Returns NULL if it is invalid. */
 extern char *ctl_parse_target_time(const char *text, time_t *seconds);
@@ -68,10 +83,33 @@ extern CtlTarget ctl_take_target_variables(void);
 /* Returns whether a target of any kind is given.  A timeline or a backup is none. */
 extern bool ctl_has_target(const CtlTarget *target);
 
+/* Returns words for a target that follow "to", and say whether it is included. */
+extern const char *ctl_describe_target(const CtlTarget *target);
+
+/* Appends the options for a target to a command. */
+extern void ctl_append_target(PQExpBuffer command, const CtlTarget *target);
+
+/* Returns a time in microseconds since the Unix epoch as a value of --target-time. */
+extern char *ctl_format_target_time(int64 time);
+
+/* Returns an LSN as PostgreSQL prints it. */
+#define ctl_format_lsn(lsn) psprintf("%X/%X", (uint32) ((lsn) >> 32), (uint32) (lsn))
+
 /* Completes a target time by the cluster's history, if that reaches back far enough. */
 extern void ctl_complete_target(PGconn *primary, CtlTarget *target);
 
 /* ---- plan.c ---- */
+
+/* The record at which a recovery ends. */
+typedef struct CtlStop
+{
+	uint64		lsn;			/* 0 = PostgreSQL finds it by the target time */
+	bool		is_inclusive;
+	int64		time;			/* in microseconds; 0 = unknown */
+	bool		is_reached;		/* the plan has read that record */
+	int			last_origin;	/* the highest replication origin before it */
+	uint64		read_from;		/* the WAL from there on is known to be intact */
+} CtlStop;
 
 /* How a target is reached. */
 typedef struct CtlRecovery
@@ -79,6 +117,9 @@ typedef struct CtlRecovery
 	CtlTarget	target;
 	const CtlBackup *backup;	/* NULL = pgBackRest chooses all */
 	const CtlStanzaDatabase *database;
+	CtlArchivedWal wal;			/* of that database, along the timeline */
+	const char *repositories;	/* the readable ones; NULL = all are */
+	CtlStop		stop;
 	uint32		timeline;
 	uint32		next_timeline;	/* of the restore that has abandoned it, or 0 */
 	const char *later_restores; /* their history files since the target */
@@ -91,20 +132,51 @@ typedef struct CtlRecovery
 extern bool ctl_plan_recovery(CtlRecovery *recovery, const CtlStanza *stanza, const CtlTarget *target,
 							  bool allows_loss);
 
+/* Returns whether the chosen backup's position in the archive is known. */
+#define ctl_knows_wal(recovery) ((recovery)->wal.segment_size != 0 && (recovery)->backup->stop_lsn != 0)
+
 /* Prints that choice. */
 extern void ctl_print_recovery(const CtlRecovery *recovery);
 
-/* Returns the value of recovery_target_timeline for it. */
-extern const char *ctl_target_timeline(const CtlRecovery *recovery);
-
-/* Prints why a recovery may have ended before its target time, with hints. */
-extern void ctl_explain_missed_target(const CtlRecovery *recovery, bool has_read_all);
+/* Adds the settings that end the recovery at its target.  The first ones cancel any other target. */
+extern void ctl_put_target(CtlSettings *settings, const CtlRecovery *recovery);
 
 /* Lets pgBackRest restore the files, and reuse those in the directory.  `options` ends with NULL. */
 extern bool ctl_restore_files(const CtlRecovery *recovery, const char *directory, bool allows_loss,
 							  char *const *options);
 
+/* ---- timeline.c ---- */
+
+/* Sets the timeline that was given or was in use at the target time, starting with that of a backup. */
+extern bool ctl_choose_timeline(CtlRecovery *recovery, const CtlBackup *backup);
+
+/* Sets next_timeline and later_restores by the restores that have left the history. */
+extern bool ctl_find_later_restores(CtlRecovery *recovery);
+
+/* ---- stop.c: each function sets recovery->is_unreadable if a retry may succeed ---- */
+
+/*
+ * Searches all timelines for a transaction, an LSN or a restore point, in the WAL after these backups, of
+ * which a NULL ends the list.  Sets the history and the stop.
+ */
+extern bool ctl_search_target(CtlRecovery *recovery, const CtlBackup *const *backups);
+
+/* Checks by the WAL that the recovery from the chosen backup reaches its target.  May set the stop. */
+extern bool ctl_check_stop(CtlRecovery *recovery, bool allows_loss);
+
+/* Prints why a recovery may have ended before its target, with hints. */
+extern void ctl_explain_missed_target(const CtlRecovery *recovery, bool has_read_all);
+
+/* Sets *has_commit if the archive has a commit of this WAL from that LSN on. */
+extern bool ctl_find_commit(const CtlArchivedWal *wal, uint64 from, bool *has_commit);
+
+/* Returns where the last segment begins that was archived before a time, or else `from`.  Skips no gap. */
+extern uint64 ctl_position_before(const CtlArchivedWal *wal, uint64 from, time_t time);
+
 /* ---- limits.c ---- */
+
+/* The setting that limits replication origins */
+#define CTL_ORIGINS_SETTING (PG_MAJORVERSION_NUM >= 18 ? "max_active_replication_origins" : "max_replication_slots")
 
 /* The settings that the replay of WAL and prepared transactions depend on.  Zero it before the first use. */
 typedef struct CtlLimits
@@ -201,6 +273,28 @@ extern bool ctl_end_replay(CtlReplay *replay);
 /* Starts the recovered server with its own configuration, and leaves it running. */
 extern bool ctl_start_replayed(CtlReplay *replay, const char *log_file);
 
+/* ---- scratch_settings.c ---- */
+
+/* Replaces the fetched backup's configuration.  The libraries and the directory of a member may be NULL. */
+extern bool ctl_configure_scratch(const CtlReplay *replay, const char *libraries,
+								  const char *member_directory);
+
+/* Adds the locale of the recovered database, where the text of its configuration has none. */
+extern void ctl_put_locale(CtlSettings *settings, PGconn *recovered, const char *configuration);
+
+/* ---- local_cluster.c ---- */
+
+/* A member on this machine.  NULL = unknown. */
+typedef struct CtlLocalCluster
+{
+	PGconn	   *connection;		/* may have failed */
+	const char *directory;
+	const char *libraries;
+} CtlLocalCluster;
+
+/* Finds that member, lets its cluster archive the newest commits, and completes ctl_given_target. */
+extern CtlLocalCluster ctl_prepare_local_cluster(const CtlOptions *options);
+
 /* ---- unarchived.c ---- */
 
 /*
@@ -223,7 +317,10 @@ extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
 /* Checks that the backup is of the member's database, and that the member can fetch and replay its WAL. */
 extern bool ctl_check_member_recovers(const char *directory, const CtlRecovery *recovery);
 
-/* Gives a member the settings of a recovery, in place of any earlier ones.  ctl_forget_target() undoes that. */
+/*
+ * Gives a member the settings of a recovery, in place of any earlier ones.  ctl_forget_target() undoes
+ * that.
+ */
 extern bool ctl_write_recovery_settings(const char *directory, const CtlRecovery *recovery);
 
 /* ---- in_place.c ---- */

@@ -101,7 +101,11 @@ lock_out_old_members(CtlReplay *replay, const char *address)
 	};
 
 	if (!ctl_check_stanza_available(&stanza))
+	{
+		if (replay->recovery.repositories != NULL)
+			pg_log_error_hint("A replacement archives to all of its repositories.  Remove a lost one from pgBackRest's options, and let the other be \"repo1\".");
 		return false;
+	}
 	replay->is_refused = !ctl_check_single_writer(stanza.owner, &replay->recovery.target);
 	if (replay->is_refused)
 	{

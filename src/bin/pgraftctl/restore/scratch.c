@@ -3,9 +3,8 @@
  * scratch.c
  *	  pgraftctl scratch: opens a backup at a point in time in a server of its own, and removes that again.
  *
- * All of its files lie in one directory: the socket, the log, "data" and "tablespaces".  It takes no setting from
- * the backup but the libraries.  The marker in "data" makes pgraft keep the tablespaces that replay creates
- * there too (src/hooks/tablespaces.c).
+ * All of its files lie in one directory: the socket, the log, "data" and "tablespaces".  The marker in
+ * "data" makes pgraft keep the tablespaces that replay creates there too (src/hooks/tablespaces.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,27 +22,20 @@
 #include "pgraft/copy.h"
 
 #include "cli/cli.h"
-#include "cluster/search.h"
 #include "restore/restore.h"
 #include "server/server.h"
-
-#define LIBRARIES "shared_preload_libraries"
 
 static int	run_open(CtlOptions *options);
 static int	run_remove(CtlOptions *options);
 static bool check_directory(const char *directory);
-static const char *prepare_cluster(const CtlOptions *options);
-static void consult_primary(CtlSearch search, int seconds);
 static bool check_space(const char *directory, const CtlReplay *replay);
-static bool configure_recovery(const CtlReplay *replay, const char *libraries);
-static const char *find_libraries(const char *data_directory);
 static bool open_server(const char *directory, CtlReplay *replay);
 
 static const CtlCommand open_command = {
 	.name = "scratch open",
 	.arguments = "DIR",
 	.summary = "restore a backup into a scratch server",
-	.details = "Restores a backup of pgBackRest into the new directory `DIR`, recovers it to `--target-time` or to the end of "
+	.details = "Restores a backup of pgBackRest into the new directory `DIR`, recovers it to a target or to the end of "
 	"the archive, and leaves a server running.  Its only socket is in `DIR`, with the port " CTL_REPLAY_PORT ".  It archives "
 	"nothing, runs no subscriptions, and keeps all tablespaces in `DIR`.  Repeat the command to open another time.\n"
 	"If a member answers on this machine, its cluster first archives the newest commits.",
@@ -84,19 +76,20 @@ run_open(CtlOptions *options)
 		.directory = psprintf("%s/data", directory), .spool = psprintf("%s/spool", directory),
 		.tablespaces = psprintf("%s/tablespaces", directory), .allows_loss = options->allow_data_loss
 	};
-	const char *libraries;
+	CtlLocalCluster cluster;
 
 	if (!ctl_check_not_root())
 		return CTL_USAGE;
 	ctl_exit_unless(check_directory(directory));
-	libraries = prepare_cluster(options);
+	cluster = ctl_prepare_local_cluster(options);
+	PQfinish(cluster.connection);
 
 	/* a server that the options name has chosen the program already */
 	ctl_given_target.command_line = options->connects_locally ? NULL : options->command_line;
 	ctl_exit_unless(ctl_plan_replay(&replay, &ctl_given_target) && check_space(directory, &replay) &&
 					ctl_make_directory(directory, 0700) &&
 					ctl_write_file(psprintf("%s/" PGRAFT_SCRATCH_FILE, directory), "", 0600));
-	if (!ctl_fetch_backup(&replay) || !configure_recovery(&replay, libraries) ||
+	if (!ctl_fetch_backup(&replay) || !ctl_configure_scratch(&replay, cluster.libraries, cluster.directory) ||
 		!ctl_replay_archive(&replay) ||
 		!open_server(directory, &replay))
 	{
@@ -146,43 +139,6 @@ check_directory(const char *directory)
 		ctl_fail("directory \"%s\" is not empty", directory);
 }
 
-/*
- * Lets the cluster of a local member archive its newest commits.  Returns that member's libraries, or
- * NULL.
- */
-static const char *
-prepare_cluster(const CtlOptions *options)
-{
-	PGconn	   *connection = options->connects_locally ? ctl_connect_to_own(options->data_directory) :
-		ctl_connect_to_member(ctl_choose_server(""));
-	const char *libraries = PQstatus(connection) == CONNECTION_OK ?
-		ctl_value(ctl_try_query(connection, "SHOW " LIBRARIES, 0, NULL, CTL_ANSWER_SECONDS)) : NULL;
-	CtlIdentity identity;
-
-	if (libraries != NULL && !options->connects_locally)
-		consult_primary(ctl_search_from(connection), options->timeout_seconds);
-	else if (libraries != NULL && ctl_read_identity(options->data_directory, &identity))
-		consult_primary(ctl_search_for_restore(options, &identity), options->timeout_seconds);
-	PQfinish(connection);
-	return libraries;
-}
-
-/* Asks the primary to archive.  A scratch server deletes nothing, so a doubt is only a warning. */
-static void
-consult_primary(CtlSearch search, int seconds)
-{
-	CtlSearchResult result = ctl_search_primary(&search);
-
-	ctl_exit_unless(result != CTL_SERVER_TOO_OLD);
-	if (result == CTL_PRIMARY_FOUND)
-		(void) ctl_consult_primary(search.connection, &ctl_given_target, seconds);
-	else
-		pg_log_warning("no primary could be asked to archive its newest commits");
-	if (result == CTL_PRIMARY_IN_DOUBT)
-		pg_log_warning_detail("%s", search.doubt);
-	PQfinish(search.connection);
-}
-
 /* Checks that the backup leaves a tenth of its size free, because a member may use the same disk. */
 static bool
 check_space(const char *directory, const CtlReplay *replay)
@@ -197,44 +153,6 @@ check_space(const char *directory, const CtlReplay *replay)
 				 needed / MEGABYTE, directory, free_bytes / MEGABYTE);
 }
 
-/* Replaces the backup's configuration, whose paths and commands are those of a member. */
-static bool
-configure_recovery(const CtlReplay *replay, const char *libraries)
-{
-	static const char *const of_recovery[] = {"restore_command", "recovery_target*", NULL};
-	const char *directory = replay->directory;
-	const char *automatic = ctl_read_or_exit(ctl_paths(directory)->auto_conf);
-	const char *text = ctl_conf_entry(LIBRARIES,
-									  ctl_with_pgraft(libraries != NULL ? libraries :
-													  find_libraries(directory)));
-	PQExpBuffer recovery = createPQExpBuffer();
-	CtlConfLine line = {0};
-
-	while (ctl_conf_next(automatic, &line))
-		if (ctl_conf_is_any(&line, of_recovery))
-			appendBinaryPQExpBuffer(recovery, line.start, line.end - line.start);
-	return ctl_write_file(psprintf("%s/" PGRAFT_SCRATCH_FILE, directory), "", 0600) &&
-		ctl_write_file(ctl_paths(directory)->auto_conf, recovery->data, 0600) &&
-		ctl_write_file(psprintf("%s/postgresql.conf", directory), psprintf("%sautovacuum = off\n", text), 0600) &&
-		ctl_write_file(psprintf("%s/pg_hba.conf", directory), "local all all trust\n", 0600) &&
-		ctl_write_file(psprintf("%s/pg_ident.conf", directory), "", 0600);
-}
-
-/*
- * Returns the libraries that a backup's own files name.  An extension may need its library for replay or a
- * dump.
- */
-static const char *
-find_libraries(const char *data_directory)
-{
-	const char *libraries = NULL;
-
-	for (char *const *name = CTL_WORDS("postgresql.auto.conf", "pgraft.cluster.conf", "pgraft.conf", "postgresql.conf");
-		 *name != NULL && libraries == NULL; name++)
-		libraries = ctl_conf_get(ctl_read_or_exit(psprintf("%s/%s", data_directory, *name)), LIBRARIES);
-	return libraries != NULL ? libraries : "";
-}
-
 /*
  * Detaches the subscriptions, and restarts the server with settings in its file, which outlast this
  * command.
@@ -247,6 +165,7 @@ open_server(const char *directory, CtlReplay *replay)
 	const char *text = ctl_read_or_exit(path);
 
 	(void) ctl_detach_subscriptions(replay->connection);
+	ctl_put_locale(&settings, replay->connection, text);
 	ctl_put_setting(&settings, "unix_socket_directories", psprintf("\"%s\"", directory));
 	for (int i = 0; i < settings.n; i++)
 		text = psprintf("%s%s", text, ctl_conf_entry(settings.names[i], settings.values[i]));
