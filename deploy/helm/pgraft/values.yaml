@@ -64,6 +64,10 @@ restore:
   options: {}
   # Such as "2030-01-31 14:30:00+00".  If empty, the whole archive is replayed.
   targetTime: ""
+  # Instead of a time: a transaction or an LSN, which is itself left out, or the name of a restore point.
+  targetXid: ""
+  targetLsn: ""
+  targetName: ""
   # Without a target: continue although recovery has ended at a gap in the archive.
   allowDataLoss: false
 

@@ -15,7 +15,11 @@ and "location" is the same for equal repositories.
 {{- else if not $values.oldMembersGoneAsOf }}
 {{- fail "restore.mode=replace locks the old members out of the repository: if they are all permanently gone, set restore.oldMembersGoneAsOf to today's date, such as \"2030-01-31\"" }}
 {{- end }}
-{{- $values = mergeOverwrite (deepCopy $backup) (pick $values "options" "targetTime") }}
+{{- $values = mergeOverwrite (deepCopy $backup) (pick $values "options" "targetTime" "targetXid" "targetLsn" "targetName") }}
+{{- end }}
+{{- $targets := compact (list $values.targetTime $values.targetXid $values.targetLsn $values.targetName) }}
+{{- if gt (len $targets) 1 }}
+{{- fail "only one of restore.targetTime, restore.targetXid, restore.targetLsn and restore.targetName can be set" }}
 {{- end }}
 {{- $s3 := $values.s3 | default dict }}
 {{- $path := $values.path | default (printf "/%s/%s" $root.Release.Namespace (include "pgraft.name" $root)) | clean }}
@@ -33,7 +37,7 @@ and "location" is the same for equal repositories.
 {{- else if $values.claimName }}
 {{- $location = printf "/var/lib/pgbackrest/%s%s" $values.claimName $path | clean }}
 {{- $_ := set $options "repo1-path" $location }}
-{{- else if or $s3.endpoint $values.path $values.existingSecret $values.targetTime $values.mode }}
+{{- else if or $s3.endpoint $values.path $values.existingSecret $targets $values.mode }}
 {{- fail (printf "%s needs a repository: set %s.s3.bucket or %s.claimName" $part $part $part) }}
 {{- end }}
 {{- if and (eq $part "restore") $location (not (get $root.Values $part).mode) }}
@@ -49,6 +53,10 @@ and "location" is the same for equal repositories.
 {{- fail (printf "restore.targetTime must be a time with a zone, such as \"2030-01-31 14:30:00+00\", not %q" $values.targetTime) }}
 {{- end }}
 {{- $_ := merge $options (dict "type" "time" "target" $target) }}
+{{- else if $values.targetName }}
+{{- $_ := merge $options (dict "type" "name" "target" $values.targetName) }}
+{{- else if $targets }}
+{{- $_ := merge $options (dict "type" (empty $values.targetXid | ternary "lsn" "xid") "target" (first $targets) "target-exclusive" "y") }}
 {{- end }}
 {{- range $option, $value := $values.options }}
 {{- $_ := set $options $option (kindIs "bool" $value | ternary (eq (toJson $value) "true" | ternary "y" "n") $value) }}
