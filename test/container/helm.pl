@@ -62,6 +62,7 @@ sub without_cluster
 		[ 'backup.s3.bucket=b,backup.claimName=c', qr/cannot both be set/ ], [ 'backup.s3.bucket=b,backup.s3.endpoint=http://s3', qr/must use HTTPS/ ],
 		[ 'restore.targetTime=2030-01-31 14:30:00+00', qr/restore needs a repository/ ],
 		[ 'restore.mode=copy,restore.claimName=c,restore.targetTime=2030-01-31 14:30:00', qr/time with a zone/ ],
+		[ 'restore.mode=copy,restore.claimName=c,restore.targetXid=742,restore.targetName=x', qr/only one of/ ], [ 'restore.targetLsn=7', qr/targetLsn/ ],
 		[ 'members.storage.size=10GB', qr/size/ ], [ 'proxy.poolMode=statement', qr/poolMode/ ],
 		[ 'proxy.sessionPort=6434,proxy.transactionPort=6434', qr/must differ/ ],
 		[ 'restore.mode=clone', qr/mode/ ], [ 'restore.mode=copy,backup.claimName=c', qr/restore needs a repository/ ],
@@ -84,6 +85,9 @@ sub without_cluster
 	is(must(@template), must(@template), '"helm template" gives the same text each time');
 	like(must(@template), qr/allow-data-loss: "false"/, 'a restore accepts no loss by default');
 	like(must(@template, '--set', 'restore.mode=copy,restore.claimName=c,restore.allowDataLoss=true'), qr/allow-data-loss: "true"/, 'the Job gets restore.allowDataLoss');
+	like(must(@template, '--set', "restore.mode=copy,restore.claimName=c,restore.$_->[0]"), $_->[1], "the Job gets restore.$_->[0]")
+	  for [ 'targetXid=7000000', qr/TARGET\W+value\W+7000000\W.*TARGET_EXCLUSIVE\W+value\W+y\W.*TYPE\W+value\W+xid/s ],
+	  [ 'targetLsn=0/A0', qr/TYPE\W+value\W+lsn/ ], [ 'targetName=done', qr/TYPE\W+value\W+name/ ];
 
 	for my $own ('/other', '/var/spool/pgbackrest/')
 	{
