@@ -15,7 +15,7 @@ use PostgreSQL::Test::Utils;
 use Test::More;
 
 our @EXPORT = qw(require_pgbackrest form_with_backups configure_backups on_member back_up backups next_second archive_all
-  backup_findings scratch_query);
+  backup_findings restore_test test_health scratch_query);
 
 sub require_pgbackrest
 {
@@ -105,6 +105,24 @@ sub backup_findings
 	my ($id) = @_;
 
 	return $cluster->query($id, "SELECT coalesce(string_agg(code, ' ' ORDER BY code), '') FROM pgraft_health_findings() WHERE code ~ '^(backup|repository)_'");
+}
+
+# Runs "pgraftctl restore-test" on a member, and returns its exit code and all of its output.
+sub restore_test
+{
+	my ($id, @options) = @_;
+	my ($status, @output) = pgraftctl('restore-test', '-D', $data{$id}, @options);
+
+	return "$status " . join('', @output);
+}
+
+# Returns the code or "ok", and the detail, of the health check "restore test".  The member first catches up.
+sub test_health
+{
+	my ($id) = @_;
+
+	$cluster->query($id, 'SELECT pgraft_kv_revision()');
+	return $cluster->query($id, "SELECT coalesce(max(coalesce(code, status) || ' ' || detail), '') FROM pgraft_health WHERE check_name = 'restore test'");
 }
 
 # Returns the answer of a scratch server.

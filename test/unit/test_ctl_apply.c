@@ -15,6 +15,7 @@
 #include "pgtar.h"
 
 #include "apply/apply.h"
+#include "restore/test.h"
 #include "restore/restore.h"
 #include "tap.h"
 
@@ -203,6 +204,10 @@ test_memory(void)
 	ok(ctl_write_file(psprintf("%s/proc/meminfo", root), "MemTotal:   8 kB\n", 0600) && ctl_write_file(limit, "max\n", 0600) &&
 	   ctl_machine_memory(root) == 8192, "without a limit, all memory counts");
 	ok(ctl_write_file(limit, "4096\n", 0600) && ctl_machine_memory(root) == 4096, "a container has only its limit");
+	ok(ctl_write_file(psprintf("%s/proc/meminfo", root), "MemTotal: 8 kB\nMemAvailable: 6 kB\n", 0600) &&
+	   ctl_write_file(psprintf("%s/sys/fs/cgroup/memory.stat", root), "anon 1000\nfile 3000\nshmem 96\n", 0600) &&
+	   ctl_available_memory(root) == 3000, "a container has what its processes and shared memory leave");
+	ok(ctl_write_file(limit, "max\n", 0600) && ctl_available_memory(root) == 6144, "a machine has what the kernel says");
 	(void) ctl_remove_tree(root);
 }
 

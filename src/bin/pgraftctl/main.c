@@ -34,6 +34,7 @@
 #include "repair/repair.h"
 #include "repository/repository.h"
 #include "restore/restore.h"
+#include "restore/test.h"
 #include "server/server.h"
 #include "status/status.h"
 #include "supervise/supervise.h"
@@ -127,6 +128,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_restore,
 	&ctl_cmd_scratch,
 	&ctl_cmd_drops,
+	&ctl_cmd_restore_test,
 	&ctl_cmd_restore_backup,
 	&ctl_cmd_connect_copy,
 	&ctl_cmd_upgrade,
