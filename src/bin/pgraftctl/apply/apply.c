@@ -394,6 +394,7 @@ set_up_services(const CtlApply *apply)
 	const CtlOptions *options = apply->options;
 
 	if (!ctl_apply_proxy(apply) || !ctl_apply_component(apply, CTL_KEEPALIVED) ||
+		!ctl_apply_component(apply, CTL_BACKUP_SERVER) ||
 		!ctl_apply_component(apply, CTL_FULL_BACKUPS) ||
 		!ctl_apply_component(apply, CTL_INCREMENTAL_BACKUPS) ||
 		!ctl_apply_component(apply, CTL_REPOSITORY_CHECKS))
