@@ -19,6 +19,9 @@
 
 #include "datatype/timestamp.h"
 
+#include "pgraft/restore_test_keys.h"
+
+#include "cluster/cluster.h"
 #include "repository/repository.h"
 #include "util/spawn.h"
 
@@ -37,6 +40,7 @@ typedef struct Retention
 static Retention read_retention(const CtlStanza *stanza, int repository);
 static CtlExpiry expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention,
 						const CtlPrimaryWal *wal, bool is_trusted);
+static bool restore_test_fails(PGconn *primary);
 static CtlExpiry expire_damaged(const Retention *retention);
 static bool apply_retention(int repository);
 static bool run_expire(int repository, char *const *arguments);
@@ -130,6 +134,13 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 
 	if (retention->has_invalid_pages)
 		return expire_damaged(retention);
+	if (retention->n_surplus > 0 && restore_test_fails(primary))
+	{
+		pg_log_warning("keeping the older backups of repository %d until a restore test passes again", retention->repository);
+		pg_log_warning_hint("If you need the room now, run \"pgbackrest expire --stanza=%s --repo=%d\".", ctl_stanza_name(NULL),
+							retention->repository);
+		return CTL_EXPIRY_HELD;
+	}
 	if (retention->n_surplus > 0)
 	{
 		answer = ctl_is_same_database(ctl_database_of(stanza, newest), &wal->database) &&
@@ -143,6 +154,14 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 	pg_log_warning("keeping the older backups of repository %d, because backup %s %s", retention->repository, newest->label,
 				   answer == CTL_UNRECOVERABLE ? "is damaged or cannot be recovered up to the present" : "could not be checked");
 	return answer == CTL_UNRECOVERABLE ? CTL_EXPIRY_HELD : CTL_EXPIRY_FAILED;
+}
+
+/* Returns whether the last scheduled test has failed.  It finds damage that each new backup would copy. */
+static bool
+restore_test_fails(PGconn *primary)
+{
+	return ctl_value_or_empty(ctl_read(primary, "SELECT pgraft_kv_get('" PGRAFT_TEST_FAILED_KEY "') <> ''"
+									   " AND pgraft_kv_get('" PGRAFT_TEST_SCHEDULE_KEY "') <> ''", 0, NULL, CTL_OR_EXIT))[0] == 't';
 }
 
 /* Expires only those surplus backups that have invalid pages, or each job would add one until the repair. */
