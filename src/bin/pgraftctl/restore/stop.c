@@ -132,7 +132,8 @@ search_timelines(Search *search)
 		search->wal.history = history;
 		if (!search_history(search, own_from))
 			return false;
-		ctl_append(searched, n_searched, history);
+		if (file != NULL)
+			ctl_append(searched, n_searched, history);
 	}
 	return true;
 }
