@@ -154,4 +154,4 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: {storage: "10Gi"}
-# checksum 34447565ac42e09b
+# checksum a996de0d7bacdab8

@@ -148,4 +148,4 @@ spec:
         # in memory, because PgBouncer's files have the password
         - name: tmp
           emptyDir: {medium: Memory}
-# checksum f93190ff751d61eb
+# checksum 911e2d0104f376bc

@@ -33,6 +33,7 @@ printed_connections();
 pod_security();
 placement_and_eviction();
 all_values();
+restore_tests();
 changed_storage();
 from_old_release();
 unnamed_pool_mode();
@@ -174,7 +175,7 @@ sub monitoring
 {
 	my @template = (qw(helm template pgraft -n shop --set), 'monitoring.enabled=true,monitoring.labels.release=main,backup.claimName=backups', CHART);
 	my @objects = yaml_documents(must(@template));
-	my %kind = map { $_->{kind} => $_ } @objects;
+	my %kind = map { $_->{kind} => $_ } grep { $_->{metadata}{name} ne 'pgraft-backup-test' } @objects;
 	my $labels = sprintf('{namespace="shop", cronjob="%s"}', $kind{CronJob}{metadata}{name});
 	my $series = sub { +{ series => "kube_cronjob_$_[0]$labels", values => $_[1] } };
 	my $expect = sub {
@@ -252,6 +253,26 @@ sub placement_and_eviction
 	return;
 }
 
+sub restore_tests
+{
+	my @release = (qw(helm upgrade --install pgraft), CHART, qw(-n proofs --set backup.claimName=c));
+	my $schedule = sub {
+		must(@release, map { ('--set', "backup.restoreTestSchedule=$_") } @_);
+		return join('', map { $_->{spec}{schedule} } grep { $_->{metadata}{name} eq 'pgraft-backup-test' } @{ get(qw(proofs cronjobs))->{items} });
+	};
+
+	create_namespace('proofs', 'restricted');
+	is($schedule->(), '0 6 * * 0', 'a new release has a weekly restore test');
+	must(qw(kubectl create configmap pgraft-state -n proofs --from-literal created=2026-01-01T00:00:00Z));
+	is($schedule->(), '', 'the cluster of an older chart gets none unasked');
+	is($schedule->('0 1 * * 6'), '0 1 * * 6', 'it can ask for one');
+	must(qw(kubectl patch configmap pgraft-state -n proofs -p), '{"data": {"default-restore-test": "weekly"}}');
+	is($schedule->(), '0 6 * * 0', 'an upgrade keeps the test of a cluster that this chart has created');
+	is($schedule->('none'), '', 'it can be turned off');
+	must(qw(helm uninstall pgraft -n proofs));
+	return;
+}
+
 # The name is the longest one that the chart takes.
 sub all_values
 {
@@ -271,7 +292,7 @@ sub all_values
 	must(qw(kubectl create priorityclass high --value 1000));
 	must(\encode_json(\%values), qw(helm install other), CHART, qw(-n values -f -));
 	eventually(sub { pod_names('values') }, qr/^a{47}-setup-\S+ a{52}-0 a{52}-\S+$/, 'pods with all values are admitted');
-	is_deeply([ map { $_->{spec}{timeZone} } @{ get(qw(values cronjobs))->{items} } ], [ ('Europe/Berlin') x 2 ], 'and so are both schedules');
+	is_deeply([ map { $_->{spec}{timeZone} } @{ get(qw(values cronjobs))->{items} } ], [ ('Europe/Berlin') x 3 ], 'and so are all schedules');
 	for my $pod (@{ get(qw(values pods))->{items} })
 	{
 		my $spec = $pod->{spec};

@@ -377,6 +377,28 @@ test_pool_mode_choice(void)
 }
 
 static void
+test_restore_tests(void)
+{
+	static const char *const of_new_cluster[] = {"default_restore_test", NULL};
+	const CtlSpec *plain = ctl_parse_spec(EXAMPLE);
+	const char *fresh = ctl_next_manifest("", plain, "");
+	const char *old = ctl_conf_remove(fresh, of_new_cluster);
+
+	ok(strstr(plan_of(EXAMPLE, "db1", false), "OnCalendar=Sun 06:00\n") != NULL, "a new cluster has a weekly restore test");
+	ok(ctl_test_schedule(plain, ctl_next_manifest(fresh, plain, "x")) != NULL, "its later bundles keep the test");
+	ok(ctl_test_schedule(plain, old) == NULL && ctl_test_schedule(plain, ctl_next_manifest(old, plain, "x")) == NULL,
+	   "a cluster of release 1.6 gets no restore test unasked");
+	is_text(ctl_test_schedule(ctl_parse_spec(EXAMPLE "backup.restore_test_schedule = 'Sat 01:00'"), old), "Sat 01:00",
+			"an old cluster can ask for the test");
+	ok(strstr(plan_of(EXAMPLE "backup.restore_test_schedule = none", "db1", false), "restore-test") == NULL &&
+	   strstr(plan_of(MEMBERS "backup = none", "db1", false), "restore-test") == NULL &&
+	   strstr(plan_of(EXAMPLE "witnesses = 'w=10.0.0.4'", "w", false), "restore-test") == NULL,
+	   "there is no test if it is turned off, without backups, or on a witness");
+	ok(strstr(plan_of(EXAMPLE "backup.restore_test_directory = '/a $b 5%'", "db1", false), " --directory \"/a $$b 5%%\"\n") != NULL,
+	   "the test's directory is one word of the unit");
+}
+
+static void
 test_shared_state(void)
 {
 	CtlBundle	bundle = bundle_of(EXAMPLE "application.database = 'all, \"x'", "db1");
@@ -420,6 +442,7 @@ main(int argc, char **argv)
 	test_files();
 	test_proxy();
 	test_pool_mode_choice();
+	test_restore_tests();
 	test_shared_state();
 	return tap_done();
 }

@@ -45,6 +45,11 @@ backup:
   schedule: "0 4 * * *"
   incrementalSchedule: ""
   timeZone: ""
+  # When a standby proves that the newest backup can be restored, or "none".  If empty, it is "0 6 * * 0", but "none"
+  # for a cluster that an older chart has created.
+  restoreTestSchedule: ""
+  # A directory in the members' pods for that test.  If empty, it uses the data volume.
+  restoreTestDirectory: ""
   # The number of full backups to keep.
   retention: 7
   # With monitoring.enabled, an alert fires when the newest backup is older.

@@ -67,6 +67,7 @@ data:
   allow-data-loss: {{ eq (toJson (.Values.restore | default dict).allowDataLoss) "true" | quote }}
   old-members-gone: {{ (.Values.restore | default dict).oldMembersGoneAsOf | default "" | quote }}
   backups: {{ not (empty $backup) | quote }}
+  restore-test-schedule: {{ (.Values.backup | default dict).restoreTestSchedule | default "" | quote }}
   max-age: {{ (.Values.backup | default dict).maxAgeHours | default 26 | int | quote }}
 ---
 apiVersion: v1

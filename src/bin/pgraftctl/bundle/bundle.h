@@ -99,6 +99,7 @@ typedef enum CtlSpecType
 	CTL_SPEC_VIRTUAL_IP,
 	CTL_SPEC_ENDPOINT,
 	CTL_SPEC_SCHEDULE,
+	CTL_SPEC_SCHEDULE_OR_NONE,
 	CTL_SPEC_POOL_MODE,
 	CTL_SPEC_RULE,
 	CTL_SPEC_NONE
@@ -203,6 +204,9 @@ extern void ctl_assign_ids(CtlSpec *spec, const char *manifest);
 
 /* Returns the manifest that follows `old`, which may be "".  Its number rises if anything has changed. */
 extern char *ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets);
+
+/* Returns when restore tests run, or NULL for never.  A cluster from before 1.7 has no default. */
+extern const char *ctl_test_schedule(const CtlSpec *spec, const char *manifest);
 
 /*
  * Returns whether the file names no pool mode for proxies that may be in transaction mode, the default up to

@@ -7,6 +7,7 @@
  * postgresql.conf.  The lists "members" and "settings" only grow, and a member's id is its position.
  * "history" has the serial number and a fingerprint of each predecessor.  Release 1.4 neither writes nor keeps it.
  * "default_pool_mode" is absent while the cluster may rely on transaction mode, the default up to release 1.6.
+ * "default_restore_test" is absent if the cluster is from that time, and so has never asked for the weekly job.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -23,6 +24,7 @@
 #include "datadir/datadir.h"
 
 #define DEFAULT_POOL_MODE "default_pool_mode"
+#define DEFAULT_RESTORE_TEST "default_restore_test"
 
 static const char *next_history(const char *old, bool has_changed);
 static bool may_descend_from(const char *later, const char *earlier);
@@ -88,13 +90,26 @@ ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
 		machines = with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
 	return psprintf("# Written by \"pgraftctl bundle\".\n"
 					"cluster = '%s'\norigin = '%s'\nserial = %u\ndigest = '%s'\nmembers = '%s'\nsettings = '%s'\nmachines = '%s'\n"
-					"repository = '%s'\n%s%s",
+					"repository = '%s'\n%s%s%s",
 					ctl_spec_get(spec, "cluster"),
 					old[0] != '\0' ? ctl_manifest_field(old, "origin") : ctl_random_password(),
 					serial_of(old) + has_changed,
 					digest, all_members(spec, old), names, machines, repository_of(spec),
 					old[0] != '\0' && ctl_must_choose_pool_mode(spec, old, "") ? "" : DEFAULT_POOL_MODE " = 'session'\n",
+					old[0] != '\0' && ctl_conf_get(old, DEFAULT_RESTORE_TEST) == NULL ? "" : DEFAULT_RESTORE_TEST " = 'weekly'\n",
 					next_history(old, has_changed));
+}
+
+const char *
+ctl_test_schedule(const CtlSpec *spec, const char *manifest)
+{
+	const char *given = ctl_spec_get(spec, "backup.restore_test_schedule");
+
+	if (!ctl_spec_has_backups(spec))
+		return NULL;
+	if (given != NULL)
+		return strcmp(given, "none") != 0 ? given : NULL;
+	return ctl_conf_get(manifest, DEFAULT_RESTORE_TEST) != NULL ? "Sun 06:00" : NULL;
 }
 
 /* The manifest tells it on a machine that is rebuilt or restored, and the unit with any bundle. */

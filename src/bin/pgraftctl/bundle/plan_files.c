@@ -34,6 +34,7 @@ static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host)
 static const char *backup_clients(const CtlSpec *spec);
 static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
 static const char *quote_for_unit(const char *path);
+static const char *test_options(const CtlSpec *spec);
 static const char *router_id(const CtlSpec *spec);
 static const char *look_up(const char *name, const void *arg);
 
@@ -70,6 +71,8 @@ static const Source sources[] = {
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup@.service", "apply/backup.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_FULL_BACKUPS, UNITS "pgraft-backup-full.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_INCREMENTAL_BACKUPS, UNITS "pgraft-backup-incr.timer", "apply/backup.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
+	{CTL_RESTORE_TESTS, UNITS "pgraft-restore-test.service", "apply/restore-test.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
+	{CTL_RESTORE_TESTS, UNITS "pgraft-restore-test.timer", "apply/restore-test.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_REPOSITORY_CHECKS, UNITS "pgraft-repository-check.service", "apply/repository-check.service", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 	{CTL_REPOSITORY_CHECKS, UNITS "pgraft-repository-check.timer", "apply/repository-check.timer", CTL_PART_SPEC, NULL, CTL_NO_EFFECT}
 };
@@ -130,6 +133,8 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "restore_options",
 					has_backups ? psprintf(" --delta --with 'pgbackrest --stanza=%s --delta --type=standby restore'", stanza) : "");
 	ctl_put_setting(&values, "stanza", stanza);
+	ctl_put_setting(&values, "test_schedule", ctl_test_schedule(spec, bundle->parts[CTL_PART_MANIFEST]));
+	ctl_put_setting(&values, "test_options", test_options(spec));
 	ctl_put_setting(&values, "server_cas", ctl_needs_part(bundle, CTL_PART_SERVER_CA) ? CTL_SERVER_CAS : CTL_MEMBER_CERTIFICATES "/ca.crt");
 	ctl_put_setting(&values, "backup_options", has_backups ?
 					ctl_plan_remaining_options(bundle, host->own_backup_options != NULL ? host->own_backup_options : "") : NULL);
@@ -190,6 +195,18 @@ quote_for_unit(const char *path)
 	return psprintf("\"%s\"", word->data);
 }
 
+/* Returns further options for the restore test's command line, in which systemd would expand variables. */
+static const char *
+test_options(const CtlSpec *spec)
+{
+	const char *directory = ctl_spec_get(spec, "backup.restore_test_directory");
+	PQExpBuffer options = createPQExpBuffer();
+
+	for (const char *at = directory != NULL ? psprintf(" --directory %s", quote_for_unit(directory)) : ""; *at != '\0'; at++)
+		appendPQExpBuffer(options, *at == '$' ? "$%c" : "%c", *at);
+	return options->data;
+}
+
 /* Returns the VRRP router id.  By default it is the last byte of the virtual IP, so clusters differ. */
 static const char *
 router_id(const CtlSpec *spec)
@@ -219,6 +236,9 @@ ctl_has_component(const CtlBundle *bundle, CtlComponent component)
 		return true;
 	if (component == CTL_BACKUP_SERVER)
 		return ctl_needs_part(bundle, CTL_PART_BACKUP_KEY);
+	if (component == CTL_RESTORE_TESTS)
+		return !bundle->self->is_witness &&
+			ctl_test_schedule(bundle->spec, bundle->parts[CTL_PART_MANIFEST]) != NULL;
 	if (component == CTL_PROXY)
 		return ctl_needs_part(bundle, CTL_PART_PROXY_KEY);
 	if (component == CTL_FULL_BACKUPS || component == CTL_REPOSITORY_CHECKS)

@@ -80,6 +80,8 @@ static const Key keys[] = {
 	{"backup.schedule", CTL_SPEC_SCHEDULE, "04:00", NULL},
 	{"backup.incremental_schedule", CTL_SPEC_SCHEDULE, NULL, NULL},
 	{"backup.from_standby", CTL_SPEC_BOOLEAN, "off", NULL},
+	{"backup.restore_test_schedule", CTL_SPEC_SCHEDULE_OR_NONE, NULL, NULL},
+	{"backup.restore_test_directory", CTL_SPEC_PATH, NULL, NULL},
 	{"backup.retention", CTL_SPEC_NUMBER, "7", NULL},
 	{"backup.max_age_hours", CTL_SPEC_NUMBER, "26", NULL},
 	{"backup.options.", CTL_SPEC_TEXT, NULL, NULL}

@@ -46,6 +46,7 @@ static const char *const descriptions[] = {
 	[CTL_SPEC_VIRTUAL_IP] = "Use an IP address with its prefix length, such as '10.0.0.100/24'.",
 	[CTL_SPEC_ENDPOINT] = "Use a host name with an optional port.  pgBackRest connects with HTTPS.",
 	[CTL_SPEC_SCHEDULE] = "Use a time such as '02:30', 'Sun 02:30', 'Mon..Sat 06,18:00' or '*:15'.",
+	[CTL_SPEC_SCHEDULE_OR_NONE] = "Use a time such as 'Sun 06:00', or \"none\".",
 	[CTL_SPEC_POOL_MODE] = "Use \"transaction\" or \"session\".",
 	[CTL_SPEC_RULE] = "Use one line of pg_hba.conf, such as 'hostssl shop report 10.0.0.0/8 scram-sha-256'.",
 	[CTL_SPEC_NONE] = "The only value is \"none\".  For backups, set \"backup.path\" or \"backup.s3.bucket\" instead."
@@ -63,7 +64,7 @@ ctl_read_spec_value(CtlSpecType type, const char *text)
 		return NULL;
 	if (type == CTL_SPEC_BOOLEAN)
 		return matches(value, "on|true|yes|1") ? "on" : "off";
-	if (type == CTL_SPEC_NONE)
+	if (type == CTL_SPEC_NONE || (type == CTL_SPEC_SCHEDULE_OR_NONE && matches(value, "none|off")))
 		return "none";
 	if (type == CTL_SPEC_POOL_MODE)
 		return matches(value, "session") ? "session" : "transaction";
@@ -116,6 +117,8 @@ is_valid(CtlSpecType type, const char *text)
 			return matches(text, "(https://)?[" ALNUM ".-]+(:[0-9]+)?/?");
 		case CTL_SPEC_SCHEDULE:
 			return matches(text, "(" DAYS "(," DAYS ")* )?([*]|" HOUR "(," HOUR ")*)(:[0-5][0-9]){1,2}( utc)?");
+		case CTL_SPEC_SCHEDULE_OR_NONE:
+			return matches(text, "none|off") || is_valid(CTL_SPEC_SCHEDULE, text);
 		case CTL_SPEC_POOL_MODE:
 			return matches(text, "transaction|session");
 		case CTL_SPEC_RULE:

@@ -15,6 +15,7 @@
 #include <time.h>
 
 #include "pgraft/backup_keys.h"
+#include "pgraft/restore_test_keys.h"
 
 #include "cluster/cluster.h"
 #include "datadir/datadir.h"
@@ -24,6 +25,9 @@
 #define FULL_BACKUP_UNIT "pgraft-backup@full.service"
 #define REPOSITORY_ITEM "backup repository"
 
+/* Exists while the cluster file schedules restore tests. */
+#define OWNED_TESTS_KEY "pgraft/apply/restore_test"
+
 static const char *planned_config(const CtlApply *apply);
 static CtlStanza read_stanza(const CtlApply *apply);
 static bool needs_repository(const CtlApply *apply, const char *installed);
@@ -31,6 +35,7 @@ static bool check_database(const CtlApply *apply, const CtlStanza *stanza);
 static bool check_retention(const CtlApply *apply, const CtlStanza *stanza);
 static void locate(const CtlApply *apply, PGconn *primary, CtlRepositoryUser *user);
 static void apply_monitoring(const CtlApply *apply, PGconn *primary);
+static void expect_restore_tests(const CtlApply *apply, PGconn *primary);
 static bool inspect_backups(const CtlApply *apply);
 static bool inspect_first_backup(const CtlApply *apply, PGconn *primary, const CtlRepositoryCheck *check);
 static bool maintain_contents(const CtlApply *apply, PGconn *primary);
@@ -297,9 +302,25 @@ apply_monitoring(const CtlApply *apply, PGconn *primary)
 	if (is_wanted && apply->facts->restore == CTL_MAY_REPLACE)
 		(void) ctl_store(apply->options, primary, CTL_RESTORED_KEY,
 						 ctl_stored(primary, PGRAFT_BACKUP_LAST_KEY));
+	expect_restore_tests(apply, primary);
 	changed = ctl_store(apply->options, primary, PGRAFT_BACKUP_MAX_AGE_KEY, is_wanted ? ctl_spec_get(spec, "backup.max_age_hours") : "");
 	if (is_wanted || changed)
 		(void) ctl_report_change(changed, "backup monitoring");
+}
+
+/* Tells health whether restore tests are due.  Without a schedule, the operator may run them elsewhere. */
+static void
+expect_restore_tests(const CtlApply *apply, PGconn *primary)
+{
+	const CtlBundle *bundle = &apply->bundle;
+	bool		is_wanted = ctl_test_schedule(bundle->spec, bundle->parts[CTL_PART_MANIFEST]) != NULL;
+
+	if (is_wanted && ctl_stored(primary, PGRAFT_TEST_SCHEDULE_KEY)[0] == '\0')
+		(void) ctl_store(apply->options, primary, PGRAFT_TEST_SCHEDULE_KEY,
+						 psprintf("%d " INT64_FORMAT, PGRAFT_TEST_DEFAULT_DAYS, (int64) time(NULL)));
+	if (!is_wanted && !apply->options->check && ctl_stored(primary, OWNED_TESTS_KEY)[0] != '\0')
+		(void) ctl_ask(primary, "SELECT pgraft_kv_delete_prefix($1)", PGRAFT_TEST_PREFIX);
+	(void) ctl_store(apply->options, primary, OWNED_TESTS_KEY, is_wanted ? "on" : "");
 }
 
 bool

@@ -47,6 +47,7 @@ ctl_component_unit(CtlComponent component)
 		[CTL_BACKUP_SERVER] = "pgraft-backup-server.service",
 		[CTL_FULL_BACKUPS] = "pgraft-backup-full.timer",
 		[CTL_INCREMENTAL_BACKUPS] = "pgraft-backup-incr.timer",
+		[CTL_RESTORE_TESTS] = "pgraft-restore-test.timer",
 		[CTL_REPOSITORY_CHECKS] = "pgraft-repository-check.timer"
 	};
 
