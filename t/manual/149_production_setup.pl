@@ -229,9 +229,12 @@ sub check_repeated_installation
 
 sub check_backup_job
 {
-	output($_, q{sh -c "$(cut -s -d ' ' -f 7- /etc/cron.d/pgbackrest)"}) for @servers;
+	output($_, q{sh -c "$(grep -v restore-test /etc/cron.d/pgbackrest | cut -s -d ' ' -f 7-)"}) for @servers;
 	is(output(1, "pgbackrest info | grep -c 'full backup'"), 2, 'the nightly job of three machines adds one backup');
 	is(output(1, 'find /var/lib/pgbackrest/backup -name "pgraft.dump*" | wc -l'), 2, 'both backups have a dump of the store');
+	output(1 + primary() % 3, q{sh -c "$(grep restore-test /etc/cron.d/pgbackrest | cut -s -d ' ' -f 7-)"});
+	eventually(sub { ask(primary(), "SELECT detail FROM pgraft_health WHERE check_name = 'restore test'") },
+		qr/^The last proof/, 'the weekly job of a standby proves the backup');
 	return;
 }
 
