@@ -301,6 +301,7 @@ install_ha(void)
 	pgraft_ha_install_seal();
 	pgraft_ha_install_conninfo();
 	pgraft_ha_install_replay();
+	pgraft_ha_install_timeline_skip();
 	pgraft_ha_install_first_snapshot();
 	pgraft_ha_install_damage_file();
 	pgraft_ha_install_tablespaces();

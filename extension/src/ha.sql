@@ -123,6 +123,33 @@ SQLSTATE 55000: not in HA mode, no primary, or strict mode
 REVOKE EXECUTE ON FUNCTION pgraft_commit_alone() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_commit_alone() TO pgraft_admin;
 
+CREATE FUNCTION pgraft_order_restore(node_id integer, token bigint)
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_order_restore'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_order_restore(integer, bigint) IS
+'Orders that a member restore the cluster to a point in time.  No client can commit until that ends.
+It is for internal use.
+SQLSTATE 55000: not in HA mode, a rolling upgrade, or refused
+         22023: invalid node id
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_order_restore(integer, bigint) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_order_restore(integer, bigint) TO pgraft_admin;
+
+CREATE FUNCTION pgraft_cancel_restore()
+RETURNS boolean
+AS 'MODULE_PATHNAME', 'pgraft_sql_cancel_restore'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_cancel_restore() IS
+'Cancels the restore that "pgraftctl restore" has ordered, so that clients can commit again.
+The cluster keeps all of its data.  Returns false if no restore is ordered.
+SQLSTATE 55000: not in HA mode, or another restore was ordered meanwhile
+         57P03: no leader
+         25006: READ ONLY transaction.';
+REVOKE EXECUTE ON FUNCTION pgraft_cancel_restore() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_cancel_restore() TO pgraft_admin;
+
 CREATE FUNCTION pgraft_restart_node(node_id integer, force boolean DEFAULT false)
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_restart_node'

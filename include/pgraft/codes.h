@@ -105,7 +105,8 @@
 	X(PGRAFT_CODE_INDEX_CHAR, "index_char") /* see src/ha/collation.c */ \
 	X(PGRAFT_CODE_ARCHIVER_UNUSABLE, "archiver_unusable") /* a set of defects */ \
 	X(PGRAFT_CODE_ARCHIVE_AGE, "archive_age")	/* seconds; see
-												 * src/ha/archive_age.c */
+												 * src/ha/archive_age.c */ \
+	X(PGRAFT_CODE_RESTORED, "restored")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \
@@ -125,6 +126,7 @@
 	X(PGRAFT_CODE_STORE_FULL, "store_full") \
 	X(PGRAFT_CODE_PRIMARY_AWAITED, "primary_awaited") \
 	X(PGRAFT_CODE_PRIMARY_HANDS_OVER, "primary_hands_over") \
+	X(PGRAFT_CODE_RESTORE_ORDERED, "restore_ordered") \
 	X(PGRAFT_CODE_NO_PRIMARY, "no_primary") \
 	X(PGRAFT_CODE_NO_RELAY, "no_relay") \
 	X(PGRAFT_CODE_SOURCE_SILENT, "source_silent") \

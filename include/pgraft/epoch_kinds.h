@@ -40,7 +40,7 @@ typedef enum PgraftRepairRule
 /* As the saved_member of an epoch: each member that has more. */
 #define PGRAFT_EVERY_MEMBER 0xFFFFFFFFU
 
-/* The same, but one that cannot keep a copy needs none if another has one.  Since PGRAFT_SINCE_WRITES. */
+/* The same, as release 1.6 has stored it for a restore without an order. */
 #define PGRAFT_ANY_MEMBER 0xFFFFFFFEU
 
 /* One row of the table. */

@@ -427,10 +427,9 @@ typedef struct PgraftHaShared
 	/* src/ha/upgrade.c; all are boolean */
 	pg_atomic_uint32 upgrade_holds; /* clients wait for "pgraftctl upgrade" */
 	pg_atomic_uint32 awaits_first_write;	/* commits wait for FIRST_WRITE */
-	pg_atomic_uint32 wants_to_write;	/* a commit has begun since the last
-										 * one */
+	pg_atomic_uint32 wants_to_write;	/* one is waiting */
 
-	pg_atomic_uint64 announced_at;	/* for pgraft_ha_awaits_first_write() */
+	pg_atomic_uint32 restoring_member;	/* see pgraft_ha_restoring_member() */
 
 	pg_atomic_uint32 poolers_working;	/* processes; by "pgraft poolers" */
 	pg_atomic_uint32 poolers_silent;

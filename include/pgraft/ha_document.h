@@ -34,6 +34,8 @@
  *				member is chosen last, and such a primary resigns.
  *	unfit		a member with a defect that the primary lacks, such as a missing locale
  *				(fitness.h).  It is chosen after the fit ones.
+ *	order		an operator's decision that a member restores the cluster to a point in time.
+ *				While it stands, no client can commit.
  *	backoff		the number of recent failovers for silence or a fault.  Each one doubles
  *				the timeouts.
  *
@@ -329,7 +331,7 @@ typedef struct PgraftHaPosition
 	uint64		lsn;
 } PgraftHaPosition;
 
-/* Whether the clients of a primary may commit (src/document/writes.c).  These numbers are in snapshots. */
+/* Whether a primary's clients may commit, in format version PGRAFT_SINCE_WRITES (src/document/writes.c). */
 typedef enum PgraftHaWriteState
 {
 	PGRAFT_WRITES_CLOSED = 0,	/* a commit waits for FIRST_WRITE */
@@ -344,6 +346,25 @@ typedef struct PgraftHaWriteRecord
 	int			state;			/* PgraftHaWriteState of that epoch */
 	int64		last_at;		/* of the last FIRST_WRITE; 0 = unknown */
 } PgraftHaWriteRecord;
+
+/* As the time of a write: later than the beginning of any restore. */
+#define PGRAFT_WRITES_FOREVER INT64CONST(0x7FFFFFFFFFFFFFFF)
+
+/* What has become of the last order.  These numbers are in snapshots. */
+typedef enum PgraftOrderState
+{
+	PGRAFT_ORDER_NONE = 0,
+	PGRAFT_ORDER_STANDS,
+	PGRAFT_ORDER_CANCELLED,
+	PGRAFT_ORDER_CARRIED_OUT	/* an epoch has begun for the restored data */
+} PgraftOrderState;
+
+typedef struct PgraftHaOrder
+{
+	int			state;			/* PgraftOrderState */
+	uint32		member;			/* that restores */
+	uint64		token;			/* a random number of the operator's command */
+} PgraftHaOrder;
 
 /* How a switchover treats unfit members.  These numbers are in the log. */
 typedef enum PgraftSwitchoverKind
@@ -408,7 +429,8 @@ typedef struct PgraftHaDocument
 								 * upgrade; 0 = none */
 	uint64		upgraded_lsn;	/* where that database's WAL ends, until a
 								 * client writes; else 0 */
-	PgraftHaWriteRecord writes; /* since PGRAFT_SINCE_WRITES */
+	PgraftHaWriteRecord writes; /* only in PGRAFT_SINCE_WRITES */
+	PgraftHaOrder order;		/* since PGRAFT_SINCE_RESTORE_ORDERS */
 	/* set by a resignation, until the next promotion */
 	bool		resigned;
 	uint64		acknowledged_lsn;	/* end of its last acknowledged commit; 0
@@ -514,10 +536,13 @@ typedef enum PgraftHaCommandKind
 	/* since format version PGRAFT_SINCE_REPLACEMENTS */
 	PGRAFT_HA_REPLACEMENT,
 	/* since format version PGRAFT_SINCE_TASK_TURNS */
-	PGRAFT_HA_TASK_TURN
+	PGRAFT_HA_TASK_TURN,
+	/* since format version PGRAFT_SINCE_RESTORE_ORDERS */
+	PGRAFT_HA_ORDER_RESTORE,
+	PGRAFT_HA_CANCEL_RESTORE
 } PgraftHaCommandKind;
 
-#define PGRAFT_HA_LAST_KIND PGRAFT_HA_TASK_TURN
+#define PGRAFT_HA_LAST_KIND PGRAFT_HA_CANCEL_RESTORE
 
 /* Returns the name of a PgraftHaCommandKind, such as "begin_epoch"; "?" for an unknown value. */
 extern const char *pgraft_ha_command_name(int kind);
@@ -573,8 +598,7 @@ typedef struct PgraftHaPromotedCommand
 	int64		known_for;		/* microseconds since it learned that there is
 								 * no primary */
 	uint64		system_identifier;	/* becomes the cluster's; 0 = unchanged */
-	int64		last_commit_at; /* of the last transaction that it has
-								 * replayed; 0 = none */
+	int64		last_commit_at; /* for the record of writes; 0 = none */
 } PgraftHaPromotedCommand;
 
 /*
@@ -643,14 +667,14 @@ typedef struct PgraftHaForceCommand
 {
 	char		reason[PGRAFT_HA_REASON_SIZE];
 	uint32		saved_member;	/* see PgraftHaEpoch */
-	int64		unwritten_since;	/* it is valid only if no client has
-									 * written since then; 0 = always */
+	int64		unwritten_since;	/* for the record of writes; 0 = none */
 	int			epoch_kind;		/* PgraftEpochKind */
+	uint64		token;			/* of the order that a restore carries out */
 } PgraftHaForceCommand;
 
 /*
- * A client of the primary, `member`, commits.  Before format version PGRAFT_SINCE_WRITES, only the first
- * commit after an upgrade is announced.
+ * A client of the primary, `member`, commits for the first time since an upgrade.  The fields are for the
+ * record of writes.
  */
 typedef struct PgraftHaFirstWriteCommand
 {
@@ -887,6 +911,20 @@ typedef struct PgraftHaReplacementCommand
 	char		name[PGRAFT_HA_REASON_SIZE];
 } PgraftHaReplacementCommand;
 
+/* An operator orders that `member` restore the cluster.  It replaces a standing order of that member. */
+typedef struct PgraftHaOrderRestoreCommand
+{
+	uint64		token;
+	uint64		previous;		/* the document's token, so that a late
+								 * duplicate has no effect */
+} PgraftHaOrderRestoreCommand;
+
+/* Cancels the standing order, so that clients can commit again. */
+typedef struct PgraftHaCancelRestoreCommand
+{
+	uint64		token;
+} PgraftHaCancelRestoreCommand;
+
 typedef struct PgraftHaCommand
 {
 	int			kind;			/* PgraftHaCommandKind */
@@ -936,6 +974,8 @@ typedef struct PgraftHaCommand
 		PgraftHaArchiveReplayCommand archive_replay;
 		PgraftHaAwaitCommand await;
 		PgraftHaReplacementCommand replacement;
+		PgraftHaOrderRestoreCommand order_restore;
+		PgraftHaCancelRestoreCommand cancel_restore;
 	}			as;				/* selected by `kind` */
 } PgraftHaCommand;
 
@@ -954,25 +994,11 @@ typedef enum PgraftHaResult
 extern bool pgraft_ha_old_data_suffices(const PgraftHaDocument *document, uint64 system_identifier,
 										uint64 lsn);
 
-/* Whether clients have written since some time. */
-typedef enum PgraftHaWrites
-{
-	PGRAFT_WRITES_NONE,
-	PGRAFT_WRITES_POSSIBLE,		/* the primary must be asked */
-	PGRAFT_WRITES_LIKELY		/* one has, or nobody can rule that out */
-} PgraftHaWrites;
+/* Returns whether a client's commit must wait for FIRST_WRITE. */
+extern bool pgraft_ha_awaits_first_write(const PgraftHaDocument *document);
 
-/* Returns whether clients have written since the restore of member `id` began. */
-extern PgraftHaWrites pgraft_ha_writes_since(const PgraftHaDocument *document, uint32 id, int64 since);
-
-/*
- * Returns whether a client's commit must wait for FIRST_WRITE.  `announced_at` is the earliest time at which
- * the server has proposed that command since it started, or 0.
- */
-extern bool pgraft_ha_awaits_first_write(const PgraftHaDocument *document, int64 announced_at);
-
-/* Returns whether a restore waits for the primary to say whether clients write. */
-extern bool pgraft_ha_asks_for_writes(const PgraftHaDocument *document);
+/* Returns the member for which an order stands, or 0. */
+extern uint32 pgraft_ha_restoring_member(const PgraftHaDocument *document);
 
 /* Initializes an empty document, in phase NONE. */
 extern void pgraft_ha_document_init(PgraftHaDocument *document);

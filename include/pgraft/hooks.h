@@ -163,6 +163,9 @@ extern void pgraft_ha_watch_timeline_ends(void);
 extern void pgraft_ha_keep_replayed_timeline(XLogReaderState *record);
 
 /* ---- timeline_skip.c; `own` is the timeline that this server replays ---- */
+/* Installs the hook that makes a recovery to a target skip the numbers that the cluster has, or may take soon. */
+extern void pgraft_ha_install_timeline_skip(void);
+
 /* Makes the next promotion choose a number above `taken`.  The skipped ones get `placeholder`. */
 extern void pgraft_ha_skip_timelines(TimeLineID own, TimeLineID taken, const char *placeholder);
 
@@ -267,6 +270,13 @@ extern int	pgraft_ha_hint_primary(void);
 /* ---- precommit.c ---- */
 /* Installs the hooks that check the lease and the sequences before a commit. */
 extern void pgraft_ha_install_precommit(void);
+
+/* ---- restore_order.c ---- */
+/* Raises ERROR if this session is about to commit for a client, and a restore is ordered. */
+extern void pgraft_ha_check_restore_order(void);
+
+/* Returns whether an order has arrived since that check.  Called once, when the transaction has ended. */
+extern bool pgraft_ha_restore_has_overtaken(void);
 
 /* ---- sequences.c ---- */
 /* Returns the OIDs of the sequences that this transaction has locked, as nextval() does. */

@@ -3,8 +3,7 @@
  * restore_policy.h
  *	  Decides when restored, upgraded or pre-upgrade data becomes the cluster's (src/policy/restore.c).
  *
- * The code is pure.  Its hosts are "pgraft ha" and the simulator.  A raft_time is in monotonic milliseconds,
- * and the other times are microseconds since the Unix epoch.
+ * The code is pure.  Its hosts are "pgraft ha" and the simulator.  A raft_time is in monotonic milliseconds.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,10 +18,8 @@
 typedef enum PgraftRestoreKind
 {
 	PGRAFT_RESTORE_NONE = 0,
-	PGRAFT_RESTORE_ALONE,		/* found by "pgraftctl run" while no other
-								 * member ran */
-	PGRAFT_RESTORE_ALWAYS,		/* ordered by an operator */
-	PGRAFT_RESTORE_CHECK,		/* pgraftctl still searches for a gap */
+	PGRAFT_RESTORE_PENDING,		/* "pgraftctl restore" still has steps to take */
+	PGRAFT_RESTORE_READY,		/* the server may complete it by itself */
 	PGRAFT_RESTORE_UPGRADE,
 	PGRAFT_RESTORE_BACK,		/* from an upgrade, if no commit is lost */
 	PGRAFT_RESTORE_DISCARD		/* the same, whatever is lost */
@@ -36,8 +33,7 @@ typedef struct PgraftRestoreRequest
 	uint64		upgraded_lsn;	/* the end of the old WAL; 0 = unknown */
 	bool		has_standbys;	/* that are prepared for the upgrade */
 	uint32		kept;			/* the member whose data is kept; 0 = none */
-	int64		began_at;		/* of the restore, or when it was ordered; 0 =
-								 * unknown, or when the server starts */
+	uint64		token;			/* of the order of a restore */
 } PgraftRestoreRequest;
 
 typedef struct PgraftRestoreInput
@@ -50,8 +46,7 @@ typedef struct PgraftRestoreInput
 	PgraftHaWalEnd wal;			/* with the timeline that is being replayed; 0
 								 * = none yet */
 	bool		is_restoring;	/* recovery has not reached its target */
-	bool		is_current;		/* this member has applied its whole log */
-	int64		started_at;		/* of the postmaster */
+	bool		is_commanded;	/* "pgraftctl restore" is running */
 } PgraftRestoreInput;
 
 typedef enum PgraftRestoreAction
@@ -61,19 +56,35 @@ typedef enum PgraftRestoreAction
 	/* These replace the turn of the role policy. */
 	PGRAFT_RESTORE_WAIT,
 	PGRAFT_RESTORE_PROPOSE,
-	PGRAFT_RESTORE_ASK,			/* the primary whether clients have written */
-	PGRAFT_RESTORE_WITHDRAW,	/* its epoch has begun too late */
+
+	/* These are proposals beside it. */
+	PGRAFT_RESTORE_ORDER,
+	PGRAFT_RESTORE_CANCEL,
 
 	/* With these the host removes the request. */
-	PGRAFT_RESTORE_TOO_LATE,	/* clients rely on the data of the others */
 	PGRAFT_RESTORE_OTHER_DATA,	/* the request is for another timeline */
 	PGRAFT_RESTORE_REPLACED,	/* the upgraded server is not the primary */
 	PGRAFT_RESTORE_NO_WAY_BACK	/* it lacks commits, or has another database */
 } PgraftRestoreAction;
 
 #define pgraft_restore_proposes(action) \
-	((action) >= PGRAFT_RESTORE_PROPOSE && (action) <= PGRAFT_RESTORE_WITHDRAW)
-#define pgraft_restore_cancels(action) ((action) >= PGRAFT_RESTORE_TOO_LATE)
+	((action) >= PGRAFT_RESTORE_PROPOSE && (action) <= PGRAFT_RESTORE_CANCEL)
+#define pgraft_restore_removes(action) ((action) >= PGRAFT_RESTORE_OTHER_DATA)
+
+/*
+ * Timeline numbers that a recovery to a target skips.  They are for the promotions that the cluster makes
+ * before it continues with the restored data.
+ */
+#define PGRAFT_RESTORE_MARGIN 4
+
+/* Returns the greatest number that a promotion has given a timeline, or may be giving one now. */
+extern uint32 pgraft_last_used_timeline(const PgraftHaDocument *document);
+
+/*
+ * Returns what any data member does to keep the cluster's order and its own request in step.  Fills *command
+ * if it proposes one.  It reads document, request, id, is_restoring and is_commanded.
+ */
+extern PgraftRestoreAction pgraft_order_step(const PgraftRestoreInput *input, PgraftHaCommand *command);
 
 /* Returns what a server in recovery does about its request.  Fills *command if it proposes one. */
 extern PgraftRestoreAction pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command);
@@ -83,7 +94,7 @@ extern bool pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64
 										const PgraftHaWalEnd *wal);
 
 /* ----------------------------------------------------------------
- * The clients of a primary, and the upgraded primary (src/policy/upgraded.c)
+ * The upgraded primary (src/policy/upgraded.c)
  * ----------------------------------------------------------------
  */
 
@@ -91,7 +102,6 @@ extern bool pgraft_rollback_is_lossless(const PgraftHaDocument *document, uint64
 typedef struct PgraftUpgradePolicy
 {
 	raft_time	recovered_at;
-	raft_time	repeated_at;	/* the last FIRST_WRITE that no commit awaited */
 } PgraftUpgradePolicy;
 
 typedef struct PgraftUpgradeInput
@@ -102,20 +112,17 @@ typedef struct PgraftUpgradeInput
 	bool		in_recovery;
 	bool		is_locked;		/* "pgraftctl upgrade" wants clients to wait */
 	bool		serves;			/* as the primary of the epoch, with a lease */
-	bool		wants_to_write; /* a client has begun to commit since the last
-								 * FIRST_WRITE */
-	int64		announced_at;	/* for pgraft_ha_awaits_first_write() */
+	bool		wants_to_write; /* a client's commit waits for FIRST_WRITE */
 } PgraftUpgradeInput;
 
 typedef struct PgraftUpgradeActions
 {
 	bool		holds_clients;
 	bool		proposes_first_write;
-	PgraftHaFirstWriteCommand first_write;
 	bool		removes_kit;	/* no member is left to be converted */
 } PgraftUpgradeActions;
 
-/* Returns what a server does for an upgrade, and for the record of writes, in this turn. */
+/* Returns what a server does for an upgrade in this turn. */
 extern PgraftUpgradeActions pgraft_upgrade_step(PgraftUpgradePolicy *policy, const PgraftUpgradeInput *input);
 
 #endif							/* PGRAFT_RESTORE_POLICY_H */

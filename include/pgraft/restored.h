@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * restored.h
- *	  What the server and pgraftctl agree on while upgraded data becomes the cluster's (src/ha/upgrade.c).
+ *	  What the server and pgraftctl agree on while restored or upgraded data becomes the cluster's.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,5 +18,8 @@
 
 /* The application_name of a superuser's session whose writes are part of the upgrade. */
 #define PGRAFT_UPGRADE_SESSION "pgraftctl upgrade"
+
+/* That of a superuser's session which may commit although a restore is ordered. */
+#define PGRAFT_RESTORE_SESSION "pgraftctl restore"
 
 #endif							/* PGRAFT_RESTORED_H */

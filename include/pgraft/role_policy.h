@@ -221,7 +221,6 @@ typedef struct PgraftPrimaryInput
 {
 	uint64		fork_lsn;		/* where its timeline begins; in phase
 								 * ASSIGNED */
-	int64		last_commit_at; /* as in PgraftHaPromotedCommand */
 	uint64		inserted_lsn;
 	uint64		flushed_lsn;
 	bool		raised_wal_level;	/* it could not start as a standby */

@@ -30,6 +30,12 @@ extern uint64 pgraft_parse_lsn(const char *text);
  */
 extern bool pgraft_next_switch(const char **text, uint32 *timeline, uint64 *lsn);
 
+/* Returns why the last timeline of a history file has ended, up to the end of the text, or NULL. */
+extern const char *pgraft_last_switch_reason(const char *text);
+
+/* Returns whether the timeline of a history file began at a recovery target. */
+extern bool pgraft_ends_at_target(const char *text);
+
 /* Reads the first two lines of a backup label.  Returns false for any other text, such as pgraft's claim. */
 extern bool pgraft_parse_backup_label(const char *text, PgraftBackupLabel *label);
 

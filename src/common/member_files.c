@@ -165,6 +165,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"restored", DESCRIBES_DATA,
 		"Asks the cluster to continue with this member's data, after PITR or a major upgrade, or after the rollback of one."
 	},
+	[PGRAFT_FILE_RESTORE_LOCK] = {
+		"restore.lock", 0,
+		"Locked while `pgraftctl restore` runs."
+	},
 	[PGRAFT_FILE_WAL_STATE] = {
 		"ha_state", DESCRIBES_DATA,
 		"Which primary wrote this server's WAL."

@@ -27,7 +27,7 @@
 #define RESTORED_BEGIN "pgraft-restored 1 "
 #define UPGRADED_LINE "lsn " UINT64_FORMAT " standbys %d\n"
 #define KEPT_LINE "kept %u\n"	/* since release 1.4 */
-#define BEGAN_LINE "began " INT64_FORMAT "\n"	/* since release 1.6 */
+#define TOKEN_LINE "token " UINT64_FORMAT "\n"	/* since release 1.7 */
 #define ENDPOINTS_BEGIN "pgraft-places 1\n"
 #define POSITION_LINE "pgraft-position 1 lsn %08X/%08X overwritten %d\n"
 #define ACKNOWLEDGED_LINE "acknowledged epoch %016llX lsn %08X/%08X\n"	/* since release 1.6 */
@@ -50,9 +50,8 @@ static const char *const repair_words[] = {
 };
 
 static const char *const restore_words[] = {
-	[PGRAFT_RESTORE_ALONE] = "alone",
-	[PGRAFT_RESTORE_ALWAYS] = "always",
-	[PGRAFT_RESTORE_CHECK] = "check",
+	[PGRAFT_RESTORE_PENDING] = "pending",
+	[PGRAFT_RESTORE_READY] = "ready",
 	[PGRAFT_RESTORE_UPGRADE] = "upgrade",
 	[PGRAFT_RESTORE_BACK] = "back",
 	[PGRAFT_RESTORE_DISCARD] = "discard"
@@ -163,8 +162,8 @@ pgraft_format_restore_request(const PgraftRestoreRequest *request)
 		appendStringInfo(&text, UPGRADED_LINE, request->upgraded_lsn, request->has_standbys);
 	if (request->kind < PGRAFT_RESTORE_BACK)
 		appendStringInfo(&text, KEPT_LINE, request->kept);
-	if (request->began_at != 0)
-		appendStringInfo(&text, BEGAN_LINE, request->began_at);
+	if (request->token != 0)
+		appendStringInfo(&text, TOKEN_LINE, request->token);
 	return text.data;
 }
 
@@ -174,7 +173,7 @@ pgraft_parse_restore_request(const char *text, PgraftRestoreRequest *request)
 	char		word[32];
 	int			has_standbys = 0;
 	const char *kept;
-	const char *began;
+	const char *token;
 
 	memset(request, 0, sizeof(*request));
 	if (!is_complete(text) ||
@@ -184,12 +183,12 @@ pgraft_parse_restore_request(const char *text, PgraftRestoreRequest *request)
 	request->has_standbys = has_standbys != 0;
 	if ((kept = strstr(text, "\nkept ")) != NULL)
 		(void) sscanf(kept + 1, KEPT_LINE, &request->kept);
-	if ((began = strstr(text, "\nbegan ")) != NULL)
-		(void) sscanf(began + 1, BEGAN_LINE, &request->began_at);
-	for (request->kind = PGRAFT_RESTORE_ALONE; request->kind < lengthof(restore_words); request->kind++)
+	if ((token = strstr(text, "\ntoken ")) != NULL)
+		(void) sscanf(token + 1, TOKEN_LINE, &request->token);
+	for (request->kind = PGRAFT_RESTORE_PENDING; request->kind < lengthof(restore_words); request->kind++)
 		if (strcmp(word, restore_words[request->kind]) == 0)
 			return PGRAFT_STATE_FILE_GOOD;
-	request->kind = PGRAFT_RESTORE_ALONE;
+	request->kind = PGRAFT_RESTORE_PENDING;
 	return PGRAFT_STATE_FILE_NEWER;
 }
 

@@ -12,6 +12,8 @@
  */
 #include "pgraft/wal_text.h"
 
+#define NO_TARGET "no recovery target specified"
+
 uint64
 pgraft_parse_lsn(const char *text)
 {
@@ -43,6 +45,34 @@ pgraft_next_switch(const char **text, uint32 *timeline, uint64 *lsn)
 		}
 	}
 	return false;
+}
+
+/* Each older timeline has a line with its number, where it ended, and why. */
+const char *
+pgraft_last_switch_reason(const char *text)
+{
+	const char *reason = NULL;
+
+	while (*text != '\0')
+	{
+		const char *end = text + strcspn(text, "\n");
+		const char *position = memchr(text, '\t', end - text);
+		const char *why = position != NULL ? memchr(position + 1, '\t', end - position - 1) : NULL;
+
+		if (why != NULL)
+			reason = why + 1;
+		text = end + (*end == '\n');
+	}
+	return reason;
+}
+
+bool
+pgraft_ends_at_target(const char *text)
+{
+	const char *reason = pgraft_last_switch_reason(text);
+
+	/* the file of a skipped timeline has the parent 0 */
+	return strtoul(text, NULL, 10) != 0 && reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 }
 
 bool

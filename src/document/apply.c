@@ -132,7 +132,9 @@ static const Transition transitions[] = {
 	{"archive_replay", IN(PGRAFT_HA_SEALING), true, true, false, pgraft_ha_apply_archive_replay},
 	{"await", IN(PGRAFT_HA_STEADY), true, true, false, pgraft_ha_apply_await},
 	{"replacement", AFTER_FIRST, false, false, false, pgraft_ha_apply_replacement},
-	{"task_turn", AFTER_FIRST, true, true, false, pgraft_ha_apply_task_turn}
+	{"task_turn", AFTER_FIRST, true, true, false, pgraft_ha_apply_task_turn},
+	{"order_restore", AFTER_FIRST & NO_SOURCE, false, true, false, pgraft_ha_apply_order_restore},
+	{"cancel_restore", AFTER_FIRST, false, false, false, pgraft_ha_apply_cancel_restore}
 };
 
 #define N_KINDS ((int) lengthof(transitions))
@@ -170,6 +172,8 @@ pgraft_ha_document_set_format_version(PgraftHaDocument *document, int format_ver
 	}
 	if (document->format_version < PGRAFT_SINCE_WRITES && format_version >= PGRAFT_SINCE_WRITES)
 		pgraft_ha_assume_writes(document);
+	if (format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
+		memset(&document->writes, 0, sizeof(document->writes));
 	if (document->format_version < PGRAFT_SINCE_FIXED_RANKS && format_version >= PGRAFT_SINCE_FIXED_RANKS)
 		pgraft_ha_begin_ranks(document);
 	document->format_version = format_version;
@@ -197,7 +201,8 @@ pgraft_ha_document_apply(PgraftHaDocument *document, const PgraftHaCommand *comm
 	if ((command->kind >= PGRAFT_HA_TIMEOUTS && document->format_version < PGRAFT_SINCE_TIMEOUTS) ||
 		(command->kind >= PGRAFT_HA_UPSTREAM && document->format_version < PGRAFT_SINCE_SITES) ||
 		(command->kind >= PGRAFT_HA_REPAIR_TURN && document->format_version < PGRAFT_SINCE_REPAIR_TURNS) ||
-		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS))
+		(command->kind >= PGRAFT_HA_REPLACEMENT && document->format_version < PGRAFT_SINCE_REPLACEMENTS) ||
+		(command->kind >= PGRAFT_HA_ORDER_RESTORE && document->format_version < PGRAFT_SINCE_RESTORE_ORDERS))
 	{
 		*why = "the cluster does not have the format version of the command";
 		return PGRAFT_HA_REFUSED;
@@ -370,6 +375,8 @@ mark_member_gone(PgraftHaDocument *document, uint32 id)
 		pgraft_ha_end_switchover(document);
 	if (document->force_target == id)
 		document->force_target = 0;
+	if (pgraft_ha_restoring_member(document) == id)
+		pgraft_ha_cancel_order(document);
 	if (document->successor == id)
 		document->successor = 0;
 	if (document->relay == id)
@@ -606,6 +613,12 @@ apply_force(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	}
 	if (!pgraft_ha_admit_restore(document, command, &result, why))
 		return result;
+	if (kind == PGRAFT_EPOCH_RESTORE && document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS &&
+		!pgraft_ha_carry_out_order(document, command))
+	{
+		*why = "no order stands for this restore";
+		return PGRAFT_HA_REFUSED;
+	}
 	pgraft_ha_begin_epoch(document, command, (PgraftEpochKind) kind, PGRAFT_HA_CAUSE_OPERATOR,
 						  reason[0] != '\0' ? reason : "forced by an operator");
 	document->force_target = command->member;

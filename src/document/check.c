@@ -87,6 +87,9 @@ pgraft_ha_document_check(const PgraftHaDocument *document)
 	}
 	if (document->primary_is_unfit && document->phase != PGRAFT_HA_STEADY)
 		return "only a working primary is unfit";
+	if (document->order.state == PGRAFT_ORDER_STANDS &&
+		pgraft_ha_known_member(document, document->order.member) == NULL)
+		return "an order stands only for a data member";
 	if (!pgraft_ha_turns_are_proper(document))
 		return "the repair turns are proper";
 	if (document->backoff_steps > PGRAFT_HA_MAX_BACKOFF_STEPS)

@@ -119,6 +119,9 @@
  * and, since PGRAFT_SINCE_WRITES
  *	8	epoch of the writes		8	last_at
  *	1	their state
+ * or in their place, since PGRAFT_SINCE_RESTORE_ORDERS
+ *	8	token of the order		4	its member
+ *	1	its state
  * and, since PGRAFT_SINCE_FITNESS
  *	1	switchover_kind			1	scheduled_kind
  *	1	primary_is_unfit, 0 or 1
@@ -167,7 +170,6 @@
 						PGRAFT_HA_RETIRED_RANKS + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
-StaticAssertDecl(PGRAFT_SINCE_FITNESS == PGRAFT_SINCE_WRITES, "their fields are encoded together");
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
 StaticAssertDecl(DOCUMENT_BYTES <= PGRAFT_HA_DOCUMENT_MAX, "document buffers are too small");
 
@@ -245,6 +247,7 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_FORCE, force.saved_member, port)},
 	{FIELD(PGRAFT_HA_FORCE, force.unwritten_since, timeout)},
 	{FIELD(PGRAFT_HA_FORCE, force.epoch_kind, priority)},
+	{FIELD(PGRAFT_HA_FORCE, force.token, generation)},
 	{FIELD(PGRAFT_HA_DRAINED, drained.serial, generation)},
 	WAL_FIELDS(PGRAFT_HA_DRAINED, drained.wal),
 	{FIELD(PGRAFT_HA_DRAINED, drained.stopped_for, timeout)},
@@ -308,7 +311,10 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_AWAIT, await.lsn, lsn)},
 	{FIELD(PGRAFT_HA_AWAIT, await.changes, generation)},
 	{FIELD(PGRAFT_HA_REPLACEMENT, replacement.role, state)},
-	{FIELD(PGRAFT_HA_REPLACEMENT, replacement.name, reason)}
+	{FIELD(PGRAFT_HA_REPLACEMENT, replacement.name, reason)},
+	{FIELD(PGRAFT_HA_ORDER_RESTORE, order_restore.token, generation)},
+	{FIELD(PGRAFT_HA_ORDER_RESTORE, order_restore.previous, tag)},
+	{FIELD(PGRAFT_HA_CANCEL_RESTORE, cancel_restore.token, generation)}
 };
 
 static unsigned char *put_set(unsigned char *out, const PgraftHaSyncSet *set);
@@ -332,6 +338,8 @@ static unsigned char *put_ranks(unsigned char *out, const PgraftHaDocument *docu
 static void take_ranks(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_writes(unsigned char *out, const PgraftHaWriteRecord *writes);
 static void take_writes(Reader *reader, PgraftHaWriteRecord *writes);
+static unsigned char *put_order(unsigned char *out, const PgraftHaOrder *order);
+static void take_order(Reader *reader, PgraftHaOrder *order);
 static unsigned char *put_fitness(unsigned char *out, const PgraftHaDocument *document);
 static void take_fitness(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_additions(unsigned char *out, const PgraftHaDocument *document);
@@ -605,8 +613,12 @@ put_additions(unsigned char *out, const PgraftHaDocument *document)
 		out = pgraft_put_problems(out, &document->members[i].problems, document->format_version);
 	if (document->format_version >= PGRAFT_SINCE_FLOOR)
 		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
-	if (document->format_version >= PGRAFT_SINCE_WRITES)
-		out = put_fitness(put_writes(out, &document->writes), document);
+	if (document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
+		out = put_order(out, &document->order);
+	else if (document->format_version >= PGRAFT_SINCE_WRITES)
+		out = put_writes(out, &document->writes);
+	if (document->format_version >= PGRAFT_SINCE_FITNESS)
+		out = put_fitness(out, document);
 	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
 		out = put_ranks(out, document);
 	for (i = 0; document->format_version >= PGRAFT_SINCE_EPOCH_KINDS && i < document->n_history; i++)
@@ -657,11 +669,12 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		document->floor.epoch = take_u64(reader);
 		document->floor.lsn = take_u64(reader);
 	}
-	if (document->format_version >= PGRAFT_SINCE_WRITES)
-	{
+	if (document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
+		take_order(reader, &document->order);
+	else if (document->format_version >= PGRAFT_SINCE_WRITES)
 		take_writes(reader, &document->writes);
+	if (document->format_version >= PGRAFT_SINCE_FITNESS)
 		take_fitness(reader, document);
-	}
 	if (document->format_version >= PGRAFT_SINCE_FIXED_RANKS)
 		take_ranks(reader, document);
 	for (i = 0; i < document->n_history; i++)
@@ -999,6 +1012,22 @@ take_writes(Reader *reader, PgraftHaWriteRecord *writes)
 	writes->epoch = take_u64(reader);
 	writes->last_at = (int64) take_u64(reader);
 	writes->state = (int) take_u8(reader, PGRAFT_WRITES_CLOSING);
+}
+
+/* Encodes the last order.  Returns the end of the output. */
+static unsigned char *
+put_order(unsigned char *out, const PgraftHaOrder *order)
+{
+	return put_u8(put_u32(put_u64(out, order->token), order->member), (unsigned int) order->state);
+}
+
+/* Decodes what put_order() writes. */
+static void
+take_order(Reader *reader, PgraftHaOrder *order)
+{
+	order->token = take_u64(reader);
+	order->member = take_u32(reader);
+	order->state = (int) take_u8(reader, PGRAFT_ORDER_CARRIED_OUT);
 }
 
 /* Encodes the fields of PGRAFT_SINCE_FITNESS.  Returns the end of the output. */

@@ -380,9 +380,23 @@ extern unsigned char *pgraft_put_problems(unsigned char *out, const PgraftProble
 /* Fills in the fields of a report that has only its text so far, from that text or from the input. */
 extern void pgraft_take_problems(Reader *reader, PgraftProblems *problems, int format_version);
 
+/* ---- orders.c ---- */
+
+/* Apply ORDER_RESTORE and CANCEL_RESTORE. */
+extern PgraftHaResult pgraft_ha_apply_order_restore(PgraftHaDocument *document,
+													const PgraftHaCommand *command, const char **why);
+extern PgraftHaResult pgraft_ha_apply_cancel_restore(PgraftHaDocument *document,
+													 const PgraftHaCommand *command, const char **why);
+
+/* Cancels the standing order, if there is one. */
+extern void pgraft_ha_cancel_order(PgraftHaDocument *document);
+
+/* Ends the order that the FORCE of a restore names.  Returns false if that order does not stand. */
+extern bool pgraft_ha_carry_out_order(PgraftHaDocument *document, const PgraftHaCommand *force);
+
 /* ---- writes.c ---- */
 
-/* Applies FIRST_WRITE: from now on restored data, or that from before an upgrade, lacks commits. */
+/* Applies FIRST_WRITE: from now on the data from before an upgrade lacks commits. */
 extern PgraftHaResult pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command,
 												  const char **why);
 

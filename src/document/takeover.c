@@ -64,6 +64,7 @@ pgraft_ha_apply_takeover(PgraftHaDocument *document, const PgraftHaCommand *comm
 			member->incarnation = Max(member->incarnation, args->incarnation);
 	}
 	await_counts(document, entry, command->member);
+	pgraft_ha_cancel_order(document);
 	if (document->format_version >= PGRAFT_SINCE_FRESH_TURNS)
 		end_repair_turns(document);
 	*why = "a new epoch begins: a standby site takes over";

@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * writes.c
- *	  Records when clients have written, and checks an unconfirmed restore against that.
+ *	  Applies FIRST_WRITE, and keeps the record of writes of format version PGRAFT_SINCE_WRITES.
  *
- * A primary commits a client's transaction only while the writes of its epoch are OPEN
- * (src/hooks/precommit.c).  FIRST_WRITE opens them, so the log orders it and the FORCE of a restore, and
- * whichever comes second has no effect.
+ * FIRST_WRITE ends the lossless way back from an upgrade (upgrade.c).  The rest of this file serves stored
+ * logs of release 1.6, and its members during a rolling upgrade.  That release restores without an order if
+ * the record shows no write since the restore began:
  *
  *	writes		event								becomes
  *	none		PROMOTED							OPEN
@@ -14,14 +14,8 @@
  *	OPEN		FORCE of an unconfirmed restore		CLOSING, and no epoch begins
  *	CLOSING		FIRST_WRITE of an idle primary		CLOSED
  *
- * So the first commit of each later epoch waits for the log.  So does the first one after each start of the
- * server: a primary that stopped right after its promotion resumes its epoch, and finds the writes OPEN.
- *
- * A primary whose writes are not CLOSED can stop before it has announced its last commits.  Its successor has
- * replayed them, so PROMOTED reports the time of the last one.
- *
- * A restore begins while its member is stopped, and that member's log may end long before.  So only clocks
- * can order its beginning and the last write.
+ * A primary of this release records one write at the time PGRAFT_WRITES_FOREVER before its first commit, so
+ * that no such restore can discard its commits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -36,28 +30,31 @@
 
 #include "internal.h"
 
+/* Whether clients have written since some time. */
+typedef enum PgraftHaWrites
+{
+	PGRAFT_WRITES_NONE,
+	PGRAFT_WRITES_POSSIBLE,		/* the primary must be asked */
+	PGRAFT_WRITES_LIKELY		/* one has, or nobody can rule that out */
+} PgraftHaWrites;
+
+static bool has_record(const PgraftHaDocument *document);
 static int	current_state(const PgraftHaDocument *document);
+static PgraftHaWrites writes_since(const PgraftHaDocument *document, uint32 id, int64 since);
 
 bool
-pgraft_ha_awaits_first_write(const PgraftHaDocument *document, int64 announced_at)
+pgraft_ha_awaits_first_write(const PgraftHaDocument *document)
 {
-	int64		last_at = document->writes.last_at;
-
-	if (document->upgraded_lsn != 0)
-		return true;
-	if (document->format_version < PGRAFT_SINCE_WRITES)
-		return false;
-	if (current_state(document) != PGRAFT_WRITES_OPEN)
-		return true;
-
-	/* writes without a time cancel any restore */
-	return last_at != 0 && (announced_at == 0 || last_at < announced_at);
+	return document->upgraded_lsn != 0 ||
+		(has_record(document) && document->writes.last_at != PGRAFT_WRITES_FOREVER);
 }
 
-bool
-pgraft_ha_asks_for_writes(const PgraftHaDocument *document)
+/* Returns whether the cluster's format version has the record of writes. */
+static bool
+has_record(const PgraftHaDocument *document)
 {
-	return current_state(document) == PGRAFT_WRITES_CLOSING;
+	return document->format_version >= PGRAFT_SINCE_WRITES &&
+		document->format_version < PGRAFT_SINCE_RESTORE_ORDERS;
 }
 
 /* Returns the PgraftHaWriteState of the document's epoch. */
@@ -67,12 +64,11 @@ current_state(const PgraftHaDocument *document)
 	return document->writes.epoch == document->epoch ? document->writes.state : PGRAFT_WRITES_CLOSED;
 }
 
-/* The member's own clients wrote before it was stopped for the restore, whatever the clocks say. */
-PgraftHaWrites
-pgraft_ha_writes_since(const PgraftHaDocument *document, uint32 id, int64 since)
+/* Returns whether clients have written since member `id` began a restore.  Its own wrote before that. */
+static PgraftHaWrites
+writes_since(const PgraftHaDocument *document, uint32 id, int64 since)
 {
-	uint64		epoch = document->format_version >= PGRAFT_SINCE_WRITES ?
-		document->writes.epoch : document->primary_epoch;
+	uint64		epoch = document->writes.epoch;
 	const PgraftHaEpoch *entry = pgraft_ha_find_epoch(document, epoch);
 
 	if (epoch == 0 || (entry != NULL && entry->new_primary == id))
@@ -95,7 +91,7 @@ pgraft_ha_inherit_writes(PgraftHaDocument *document, const PgraftHaCommand *comm
 	const PgraftHaPromotedCommand *promotion = &command->as.promoted;
 	PgraftHaWriteRecord *writes = &document->writes;
 
-	if (document->format_version < PGRAFT_SINCE_WRITES)
+	if (!has_record(document))
 		return;
 
 	/* any other WAL ends with transactions that no client has made */
@@ -115,11 +111,12 @@ PgraftHaResult
 pgraft_ha_apply_first_write(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	PgraftHaWriteRecord *writes = &document->writes;
-	bool		is_recorded = document->format_version >= PGRAFT_SINCE_WRITES;
+	bool		is_recorded = has_record(document);
 
 	if (is_recorded && command->as.first_write.is_idle)
 	{
-		if (!pgraft_ha_asks_for_writes(document) || command->as.first_write.changes != document->changes)
+		if (current_state(document) != PGRAFT_WRITES_CLOSING ||
+			command->as.first_write.changes != document->changes)
 		{
 			*why = "the document has changed since the primary answered";
 			return PGRAFT_HA_STALE;
@@ -152,9 +149,9 @@ pgraft_ha_admit_restore(PgraftHaDocument *document, const PgraftHaCommand *comma
 						const char **why)
 {
 	int64		since = command->as.force.unwritten_since;
-	PgraftHaWrites writes = pgraft_ha_writes_since(document, command->member, since);
+	PgraftHaWrites writes = writes_since(document, command->member, since);
 
-	if (document->format_version < PGRAFT_SINCE_WRITES || since == 0 || writes == PGRAFT_WRITES_NONE)
+	if (!has_record(document) || since == 0 || writes == PGRAFT_WRITES_NONE)
 		return true;
 	if (writes == PGRAFT_WRITES_LIKELY)
 	{
@@ -162,7 +159,7 @@ pgraft_ha_admit_restore(PgraftHaDocument *document, const PgraftHaCommand *comma
 		*result = PGRAFT_HA_REFUSED;
 		return false;
 	}
-	*result = pgraft_ha_asks_for_writes(document) ? PGRAFT_HA_UNCHANGED : PGRAFT_HA_DONE;
+	*result = current_state(document) == PGRAFT_WRITES_CLOSING ? PGRAFT_HA_UNCHANGED : PGRAFT_HA_DONE;
 	document->writes.state = PGRAFT_WRITES_CLOSING;
 	*why = "a restored member asks the primary whether clients write";
 	return false;

@@ -160,7 +160,6 @@ set_up(void)
 
 	/* cache the answer now: recovery removes the file that it depends on */
 	(void) pgraft_ha_is_restoring();
-	pgraft_ha_accept_restore_order();
 }
 
 /* Removes the worker's latch and pid from shared memory. */
@@ -333,8 +332,7 @@ take_step(void)
 	 */
 	if (announce() || input.in_recovery != RecoveryInProgress())
 		return 0;
-	if (!input.in_recovery && pgraft_ha_is_restoring())
-		pgraft_ha_demand_restored_early();
+	pgraft_ha_watch_order();
 	if (!input.in_recovery)
 		return here->document.phase == PGRAFT_HA_DRAINING && pgraft_ha_pauses_at("drain") ?
 			PGRAFT_NEAR_MS : run_policy();
@@ -345,7 +343,6 @@ take_step(void)
 	 */
 	if (pgraft_ha_is_restoring())
 	{
-		pgraft_ha_watch_restore();
 		pgraft_ha_set_role(PGRAFT_HA_ROLE_STARTING, "recovering to the configured target");
 		return PGRAFT_CALM_MS;
 	}

@@ -60,11 +60,11 @@ extern void pgraft_ha_find_defects(const PgraftHaDocument *document, PgraftProbl
  */
 extern bool pgraft_ha_is_restoring(void);
 
-/* Binds an order that pgraftctl has left for a stopped server to this start.  Called once. */
-extern void pgraft_ha_accept_restore_order(void);
+/* Places, cancels or forgets the order of this member's restore.  Called in each turn with a document. */
+extern void pgraft_ha_watch_order(void);
 
-/* Cancels an unconfirmed restore if clients have written since.  Called in each turn of its recovery. */
-extern void pgraft_ha_watch_restore(void);
+/* Returns whether this standby has data that was restored to a point in time, and no order. */
+extern bool pgraft_ha_has_unordered_restore(void);
 
 /*
  * Adds the new timeline to the request once a restore has ended, or drops the logical slots on the way
@@ -79,9 +79,6 @@ extern void pgraft_ha_record_restored(void);
  * standby, before the role policy.
  */
 extern bool pgraft_ha_demand_restored(void);
-
-/* Tries that once for an unconfirmed restore whose recovery has ended, before the server is demoted. */
-extern void pgraft_ha_demand_restored_early(void);
 
 /* Removes the request, because this server has become the primary. */
 extern void pgraft_ha_end_restore(void);

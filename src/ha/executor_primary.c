@@ -47,7 +47,6 @@ void
 pgraft_ha_observe_primary(PgraftRoleInput *input)
 {
 	PgraftPrimaryInput *primary = &input->primary;
-	TimestampTz replayed_at = GetLatestXTime();
 	int			i;
 
 	pgraft_ha_check_recovery_end();
@@ -56,7 +55,6 @@ pgraft_ha_observe_primary(PgraftRoleInput *input)
 	input->wal.timeline = GetWALInsertionTimeLine();
 	if (here->document.phase == PGRAFT_HA_ASSIGNED && here->document.primary == (uint32) pgraft_node_id)
 		pgraft_ha_find_fork(&input->wal.timeline, &primary->fork_lsn);
-	primary->last_commit_at = replayed_at != 0 ? replayed_at + PGRAFT_UNIX_EPOCH_OFFSET : 0;
 	primary->inserted_lsn = GetXLogInsertRecPtr();
 	primary->flushed_lsn = GetFlushRecPtr(NULL);
 	primary->raised_wal_level = pgraft_ha_after_minimal_wal;

@@ -94,6 +94,7 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	static bool had_checked = false;
 	bool		has_checked = pgraft_ha_has_checked_fitness(document);
 	bool		is_restoring = pgraft_ha_watch_catch_up();
+	bool		is_restored = pgraft_ha_has_unordered_restore();
 	bool		stuck = pgraft_ha_commits_are_stuck();
 	const PgraftHaMember *me = pgraft_ha_find_member(unconstify(PgraftHaDocument *, document),
 													 (uint32) pgraft_node_id);
@@ -116,7 +117,9 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 	had_lost = local->lost_lsn;
 
 	/* while clients wait for a primary, report only what explains the wait */
-	if ((!pgraft_ha_is_settled(document) && !has_checked && local->lost_lsn <=
+	if ((!pgraft_ha_is_settled(document) && !has_checked &&
+		 is_restored == pgraft_ha_problems_of(document, (uint32) pgraft_node_id)->has[PGRAFT_CODE_RESTORED] &&
+		 local->lost_lsn <=
 		 pgraft_ha_problems_of(document, (uint32) pgraft_node_id)->values[PGRAFT_CODE_LOST_WAL]) ||
 		pgraft_monotonic_ms() - polled_at < POLL_MS)
 		return;
@@ -153,6 +156,8 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_POSITION_UNWRITABLE, 1);
 	if (pgraft_ha_watch_catch_up())
 		pgraft_add_problem(problems, PGRAFT_CODE_RESTORING, 1);
+	if (pgraft_ha_has_unordered_restore())
+		pgraft_add_problem(problems, PGRAFT_CODE_RESTORED, 1);
 	if (stuck)
 		pgraft_add_problem(problems, PGRAFT_CODE_COMMITS_WAIT, 1);
 	if (unreached != 0)

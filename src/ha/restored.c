@@ -6,8 +6,10 @@
  * pgraftctl leaves the request in the consensus directory, and src/policy/restore.c decides on it.
  *
  * The timeline of the request is the one that began where recovery ended.  If pgraftctl writes the file
- * before the recovery, the timeline is 0, and this process adds it when recovery has ended.  Likewise it
- * adds the time of the server's start to an order that pgraftctl has left for a stopped server.
+ * before the recovery, the timeline is 0, and this process adds it when recovery has ended.
+ *
+ * "pgraftctl restore" locks a file while it runs.  A lock ends with its process, so a request that a killed
+ * command has left never becomes an order.
  *
  * Called by "pgraft ha" alone.
  *
@@ -20,27 +22,27 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #include "access/xlog.h"
+#include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
 #include "utils/guc.h"
-#include "utils/timestamp.h"
 
 #include "pgraft/restore_policy.h"
 #include "pgraft/settings.h"
-#include "pgraft/shmem.h"
+#include "pgraft/wal_text.h"
 
 #include "executor_internal.h"
 
-static void propose(const PgraftRestoreRequest *request, PgraftHaCommand *command,
-					PgraftRestoreAction action);
 static const char *name_of_data(const PgraftRestoreRequest *request);
-static PgraftRestoreAction decide(const PgraftRestoreRequest *request, bool has_ended,
-								  PgraftHaCommand *command);
-static int64 server_start_time(void);
+static PgraftRestoreInput observe_request(void);
+static void observe_data(PgraftRestoreInput *input);
+static bool is_commanded(void);
 static PgraftRestoreRequest read_request(void);
-static void cancel_request(PgraftRestoreAction action);
+static void remove_request(PgraftRestoreAction action, const PgraftRestoreRequest *request);
 
 static PgraftHaTurn *const here = &pgraft_ha_turn;
 
@@ -56,23 +58,43 @@ pgraft_ha_is_restoring(void)
 }
 
 void
-pgraft_ha_accept_restore_order(void)
+pgraft_ha_watch_order(void)
 {
-	PgraftRestoreRequest request = read_request();
+	PgraftRestoreInput input = observe_request();
+	PgraftHaCommand command;
+	PgraftRestoreAction action = pgraft_order_step(&input, &command);
 
-	if (request.kind != PGRAFT_RESTORE_ALWAYS || request.began_at != 0)
-		return;
-	request.began_at = server_start_time();
-	pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_RESTORED), pgraft_format_restore_request(&request));
+	if (pgraft_restore_removes(action))
+		remove_request(action, &input.request);
+	else if (pgraft_restore_proposes(action))
+		(void) pgraft_ha_try_propose(&command);
 }
 
-void
-pgraft_ha_watch_restore(void)
+/* A backup that a repair has restored may pass through the timeline of an earlier restore. */
+bool
+pgraft_ha_has_unordered_restore(void)
 {
-	PgraftRestoreRequest request = read_request();
-	PgraftHaCommand command;
+	const PgraftHaDocument *document = &here->document;
+	PgraftRestoreRequest request;
+	TimeLineID	timeline = 0;
+	char		path[MAXPGPATH];
+	const char *history;
 
-	(void) decide(&request, false, &command);
+	if (!RecoveryInProgress() || document->phase == PGRAFT_HA_FOLLOWING ||
+		pgraft_ha_restoring_member(document) == (uint32) pgraft_node_id ||
+		document->force_target == (uint32) pgraft_node_id)
+		return false;
+	if (pgraft_ha_is_restoring())
+		return true;
+	if (here->local.role != PGRAFT_HA_ROLE_SEALED && here->local.role != PGRAFT_HA_ROLE_REWIND)
+		return false;
+	(void) GetXLogReplayRecPtr(&timeline);
+	request = read_request();
+	if (request.kind != PGRAFT_RESTORE_NONE && request.kind < PGRAFT_RESTORE_UPGRADE && request.timeline != 0)
+		return request.timeline == timeline;
+	TLHistoryFilePath(path, timeline);
+	history = pgraft_ha_read_file(path);
+	return history != NULL && pgraft_ends_at_target(history) && !pgraft_ha_watch_catch_up();
 }
 
 void
@@ -97,50 +119,28 @@ pgraft_ha_record_restored(void)
 bool
 pgraft_ha_demand_restored(void)
 {
-	PgraftRestoreRequest request = read_request();
-	const char *data = name_of_data(&request);
+	PgraftRestoreInput input = observe_request();
+	const char *data = name_of_data(&input.request);
+	bool		goes_back = input.request.kind >= PGRAFT_RESTORE_BACK;
 	PgraftHaCommand command;
-	PgraftRestoreAction action = decide(&request, false, &command);
+	PgraftRestoreAction action;
 
+	observe_data(&input);
+	action = pgraft_restore_step(&input, &command);
+	if (pgraft_restore_removes(action))
+		remove_request(action, &input.request);
 	if (action == PGRAFT_RESTORE_WAIT)
-		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, request.kind == PGRAFT_RESTORE_CHECK ?
-						   "waiting for pgraftctl restore to accept the restored data" :
-						   "waiting to learn whether clients have written since the restore began");
-	if (!pgraft_restore_proposes(action))
+		pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, "it has restored data, and waits for pgraftctl restore");
+	if (action != PGRAFT_RESTORE_PROPOSE)
 		return action == PGRAFT_RESTORE_WAIT;
 	pgraft_ha_set_role(PGRAFT_HA_ROLE_SEALED, psprintf("waiting for a majority, to make the %s data the cluster's", data));
-	propose(&request, &command, action);
-	return true;
-}
-
-/*
- * The demotion looks like a crash to the others.  Their failover could accept a write before this server is
- * back, and that would cancel the restore.
- */
-void
-pgraft_ha_demand_restored_early(void)
-{
-	PgraftRestoreRequest request;
-	PgraftHaCommand command;
-
-	pgraft_ha_record_restored();
-	request = read_request();
-	if (request.kind == PGRAFT_RESTORE_ALONE && decide(&request, true, &command) == PGRAFT_RESTORE_PROPOSE)
-		propose(&request, &command, PGRAFT_RESTORE_PROPOSE);
-}
-
-/* Proposes the command of an action, and logs if the request has gone through. */
-static void
-propose(const PgraftRestoreRequest *request, PgraftHaCommand *command, PgraftRestoreAction action)
-{
-	bool		goes_back = request->kind >= PGRAFT_RESTORE_BACK;
-
-	if (pgraft_ha_try_propose(command) && action == PGRAFT_RESTORE_PROPOSE)
+	if (pgraft_ha_try_propose(&command))
 		ereport(LOG,
-				(errmsg("pgraft: the cluster continues with the %s data of this server", name_of_data(request)),
-				 request->kind == PGRAFT_RESTORE_UPGRADE || goes_back ?
+				(errmsg("pgraft: the cluster continues with the %s data of this server", data),
+				 input.request.kind == PGRAFT_RESTORE_UPGRADE || goes_back ?
 				 errdetail("On the other members, run \"pgraftctl upgrade%s\", too.", goes_back ? " --back" : "") :
 				 errdetail("The other members must be rewound or cloned.  \"pgraftctl run\" does this automatically.")));
+	return true;
 }
 
 static const char *
@@ -150,31 +150,44 @@ name_of_data(const PgraftRestoreRequest *request)
 		request->kind >= PGRAFT_RESTORE_BACK ? "old" : "restored";
 }
 
-/* Runs the policy, in or after recovery, and returns its action.  Removes a request that it cancels. */
-static PgraftRestoreAction
-decide(const PgraftRestoreRequest *request, bool has_ended, PgraftHaCommand *command)
+/* Returns the input of pgraft_order_step().  The lock is tested last, because the command takes it first. */
+static PgraftRestoreInput
+observe_request(void)
+{
+	PgraftRestoreInput input = {.document = &here->document, .request = read_request()};
+
+	input.id = (uint32) pgraft_node_id;
+	input.is_restoring = pgraft_ha_is_restoring();
+	input.is_commanded = (input.request.kind != PGRAFT_RESTORE_NONE ||
+						  pgraft_ha_restoring_member(input.document) == input.id) && is_commanded();
+	return input;
+}
+
+/* Adds what pgraft_restore_step() needs to know of this server's data. */
+static void
+observe_data(PgraftRestoreInput *input)
 {
 	const char *version = GetConfigOption("server_version", false, false);
-	PgraftRestoreInput input = {.document = &here->document, .request = *request};
 	TimeLineID	timeline = 0;
 	XLogRecPtr	replayed = GetXLogReplayRecPtr(&timeline);
-	PgraftRestoreAction action;
-	PgraftStatus status;
 
-	pgraft_read_status(&status);
-	input.id = (uint32) pgraft_node_id;
-	input.system_identifier = GetSystemIdentifier();
-	input.version = pnstrdup(version, strcspn(version, " ,"));
-	input.wal.epoch = here->wal.epoch;
-	input.wal.timeline = has_ended ? GetWALInsertionTimeLine() : replayed != InvalidXLogRecPtr ? timeline : 0;
-	input.wal.lsn = Max(here->local.lsn, replayed);
-	input.is_restoring = pgraft_ha_is_restoring() && !has_ended;
-	input.is_current = status.raft.applied_index >= status.raft.last_index;
-	input.started_at = server_start_time();
-	action = pgraft_restore_step(&input, command);
-	if (pgraft_restore_cancels(action))
-		cancel_request(action);
-	return action;
+	input->system_identifier = GetSystemIdentifier();
+	input->version = pnstrdup(version, strcspn(version, " ,"));
+	input->wal.epoch = here->wal.epoch;
+	input->wal.timeline = replayed != InvalidXLogRecPtr ? timeline : 0;
+	input->wal.lsn = Max(here->local.lsn, replayed);
+}
+
+/* Returns whether "pgraftctl restore" runs for this member. */
+static bool
+is_commanded(void)
+{
+	int			fd = open(pgraft_ha_path(PGRAFT_FILE_RESTORE_LOCK), O_RDONLY | O_CLOEXEC);
+	bool		is_locked = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+
+	if (fd >= 0)
+		close(fd);
+	return is_locked;
 }
 
 void
@@ -187,13 +200,6 @@ pgraft_ha_end_restore(void)
 	ended = true;
 }
 
-/* Returns when the postmaster started, in microseconds since the Unix epoch.  A demotion keeps it. */
-static int64
-server_start_time(void)
-{
-	return PgStartTime + (int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * USECS_PER_DAY;
-}
-
 /* Returns the contents of the file "restored".  The kind is NONE if it is missing or invalid. */
 static PgraftRestoreRequest
 read_request(void)
@@ -204,21 +210,16 @@ read_request(void)
 	return request;
 }
 
-/* Removes the request, and logs why. */
+/* Removes the request, and logs why.  "pgraftctl upgrade --back" says why itself. */
 static void
-cancel_request(PgraftRestoreAction action)
+remove_request(PgraftRestoreAction action, const PgraftRestoreRequest *request)
 {
-	const char *why = action == PGRAFT_RESTORE_TOO_LATE ? "clients may have written since the restore began" :
-		action == PGRAFT_RESTORE_REPLACED ? "another member became the primary during the upgrade" :
+	const char *why = action == PGRAFT_RESTORE_REPLACED ? "another member became the primary during the upgrade" :
 		"this is no longer the data that was restored";
 
 	pgraft_ha_remove_file(pgraft_ha_path(PGRAFT_FILE_RESTORED));
-
-	/* "pgraftctl upgrade --back" says why */
-	if (action == PGRAFT_RESTORE_NO_WAY_BACK)
+	if (action == PGRAFT_RESTORE_NO_WAY_BACK || request->timeline == 0)
 		return;
 	ereport(LOG,
-			(errmsg("pgraft: the restored data of this server does not become the cluster's: %s", why),
-			 errhint("\"pgraftctl restore -D %s\" makes the cluster continue with the data of this server.",
-					 pgraft_ha_data_argument())));
+			(errmsg("pgraft: the %s data of this server does not become the cluster's: %s", name_of_data(request), why)));
 }

@@ -70,7 +70,8 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 		command->epoch = here->document.epoch;
 	if (command->member == 0)
 		command->member = (uint32) pgraft_node_id;
-	command->time = pgraft_unix_us();
+	if (command->time == 0)
+		command->time = pgraft_unix_us();
 	PG_TRY();
 	{
 		int			result = pgraft_ha_propose(command, timeout_ms);

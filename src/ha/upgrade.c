@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * upgrade.c
- *	  Holds the clients of an upgraded primary, and announces the writes of any primary's clients.
+ *	  Holds the clients of an upgraded primary, and announces their first write.
  *
  * "pgraftctl upgrade" locks the file "restored" before it starts the new server.  It unlocks it when there
  * are statistics and a standby.  Until then proxies and poolers keep their clients, logins wait
@@ -32,7 +32,7 @@
 
 #include "executor_internal.h"
 
-static void announce_writes(const PgraftHaFirstWriteCommand *first_write);
+static void announce_write(void);
 static bool is_locked(void);
 static void close_lock(void);
 
@@ -51,14 +51,7 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 	input.is_locked = is_locked();
 	input.serves = pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch) == document->epoch &&
 		!pgraft_ha_fenced();
-
-	/*
-	 * a commit sets this flag before it checks whether the document lets it
-	 * pass
-	 */
-	pg_memory_barrier();
 	input.wants_to_write = pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0;
-	input.announced_at = (int64) pg_atomic_read_u64(&pgraft_ha_shared->announced_at);
 	actions = pgraft_upgrade_step(&policy, &input);
 	if (input.is_locked && !actions.holds_clients)
 		ereport(LOG,
@@ -72,7 +65,7 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 		pgraft_ha_wake_executor();
 	}
 	if (actions.proposes_first_write)
-		announce_writes(&actions.first_write);
+		announce_write();
 	if (actions.removes_kit && !kit_is_removed)
 	{
 		(void) unlink(PGRAFT_UPGRADE_KIT);
@@ -81,22 +74,14 @@ pgraft_ha_watch_upgrade(const PgraftHaDocument *document)
 	return actions.holds_clients;
 }
 
-/* Proposes FIRST_WRITE.  Unless that succeeds, a later turn must still know that a client has written. */
+/* Proposes FIRST_WRITE.  A commit that still waits afterwards asks again. */
 static void
-announce_writes(const PgraftHaFirstWriteCommand *first_write)
+announce_write(void)
 {
-	PgraftHaCommand command = {.kind = PGRAFT_HA_FIRST_WRITE, .as.first_write = *first_write};
-	uint64		earliest = pg_atomic_read_u64(&pgraft_ha_shared->announced_at);
-	uint64		now = (uint64) pgraft_unix_us();
+	PgraftHaCommand command = {.kind = PGRAFT_HA_FIRST_WRITE, .time = PGRAFT_WRITES_FOREVER};
 
-	if (!first_write->is_idle)
-	{
-		/* the clock may have been set back */
-		pg_atomic_write_u64(&pgraft_ha_shared->announced_at, earliest == 0 ? now : Min(earliest, now));
-		(void) pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 0);
-	}
-	if (!pgraft_ha_try_propose(&command) && !first_write->is_idle)
-		pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 1);
+	(void) pgraft_ha_try_propose(&command);
+	pg_atomic_write_u32(&pgraft_ha_shared->wants_to_write, 0);
 }
 
 /* Returns whether the file "restored" is locked.  It is opened once, because the promotion removes its name. */

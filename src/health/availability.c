@@ -42,6 +42,8 @@ pgraft_check_primary(HealthContext *context)
 
 	if (document->phase == PGRAFT_HA_FOLLOWING)
 		pgraft_check_relay(context);
+	else if (context->primary_works && pgraft_ha_restoring_member(document) != 0)
+		FIND(context, PGRAFT_CODE_RESTORE_ORDERED, document->order.member, NULL);
 	else if (context->primary_works && document->phase == PGRAFT_HA_DRAINING)
 		FIND(context, PGRAFT_CODE_PRIMARY_HANDS_OVER, document->primary, epoch);
 	else if (context->primary_works)

@@ -355,6 +355,13 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.detail = "was restored from a backup, and does not count for a failover until it has caught up",
 		.hint = "Wait until it has replayed the archive.  If it makes no progress, check its \"restore_command\".",
 	},
+	{.code = PGRAFT_CODE_RESTORED, .check = "replay", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member was restored to a point in time, and no restore is ordered.  It keeps that data, and does not count for a failover.",
+		.detail = "was restored to a point in time, and keeps that data until an operator decides",
+		.hint = "On $N, \"pgraftctl restore\" lets all members continue with that data.  "
+		"\"pgraftctl stop\" and \"pgraftctl rejoin --force\" discard it.",
+	},
 	{.code = PGRAFT_CODE_NO_PROBE_SLOT, .check = "member progress", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot check whether sessions start, because \"max_worker_processes\" is used up.",

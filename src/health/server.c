@@ -46,6 +46,8 @@ pgraft_check_own_server(HealthContext *context)
 		FIND(context, PGRAFT_CODE_NEEDS_DECISION, context->self, role)->hint = pgraft_ha_kept_commits_hint();
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->needs_upgrade && own != NULL && own->is_kept)
 		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
+	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->problems.has[PGRAFT_CODE_RESTORED])
+		context->fine = "This server has restored data, which can be read.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
 		FIND(context, local->needs_upgrade ? PGRAFT_CODE_NEEDS_UPGRADE : PGRAFT_CODE_NEEDS_REJOIN,
 			 context->self, role);

@@ -112,6 +112,7 @@ static void
 after_transaction(XactEvent event, void *arg)
 {
 	bool		tried_to_write;
+	bool		is_overtaken;
 
 	(void) arg;
 	if (event == XACT_EVENT_PRE_COMMIT)
@@ -130,6 +131,7 @@ after_transaction(XactEvent event, void *arg)
 		return;
 	pgraft_ha_stop_watching_for_cancel();
 	tried_to_write = pgraft_ha_tries_to_write();
+	is_overtaken = pgraft_ha_restore_has_overtaken();
 	pgraft_ha_attempt = (PgraftAttempt) {0};
 	if (event == XACT_EVENT_ABORT)
 	{
@@ -150,6 +152,8 @@ after_transaction(XactEvent event, void *arg)
 		guard_commit(tried_to_write);
 	else if (is_guarded())
 		guard_prepare();
+	if (is_overtaken)
+		withhold_answer();
 }
 
 /*

@@ -12,9 +12,9 @@
  * One callback stays for the life of the process.  It is older than the others, so it can remove
  * them while PostgreSQL walks through the list.
  *
- * After a major upgrade or a start of the cluster, a client's first commit also waits here until the cluster
- * document records it (src/document/writes.c).  Before an upgrade, commits wait so that the consumers of
- * logical slots can catch up.
+ * After a major upgrade, a client's first commit also waits here until the cluster document records it
+ * (src/document/upgrade.c).  Before an upgrade, commits wait so that the consumers of logical slots can catch
+ * up.  During a restore they fail (restore_order.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -116,7 +116,10 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 
 	/* its own transaction has no id */
 	if (IsA(tree, TransactionStmt) && ((TransactionStmt *) tree)->kind == TRANS_STMT_COMMIT_PREPARED)
+	{
 		announce_write();
+		pgraft_ha_check_restore_order();
+	}
 	previous_process_utility(statement, query_string, read_only_tree, context,
 							 parameters, environment, destination, completion);
 	used_wrapper = used_wrapper || may_use_wrapper;
@@ -179,7 +182,10 @@ check_first(XactEvent event, void *arg)
 	if (pgraft_ha_fenced() && (has_id || pgraft_ha_transaction_relies()))
 		pgraft_ha_require_lease();
 	if ((has_id || sequences != NIL) && event != XACT_EVENT_PARALLEL_PRE_COMMIT)
+	{
 		announce_write();
+		pgraft_ha_check_restore_order();
+	}
 }
 
 /* Waits until the upgrade gives up.  Otherwise its shutdown ends this session, without a commit. */
@@ -206,29 +212,21 @@ holds_commits(void)
 }
 
 /*
- * Tells "pgraft ha" that a client commits, and waits if the cluster must know that first.  Autovacuum and an
- * upgrade itself are no clients.
+ * Waits until the cluster knows that a client commits, if it must know that first.  Autovacuum and an upgrade
+ * itself are no clients.
  */
 static void
 announce_write(void)
 {
-	if (pgraft_ha_shared == NULL ||
-		(pg_atomic_read_u32(&pgraft_ha_shared->wants_to_write) != 0 && !must_await_announcement()))
-		return;
-	if (RecoveryInProgress() || MyBackendType == B_AUTOVAC_WORKER ||
+	if (pgraft_ha_shared == NULL || !must_await_announcement() || RecoveryInProgress() ||
+		MyBackendType == B_AUTOVAC_WORKER ||
 		(strcmp(application_name, PGRAFT_UPGRADE_SESSION) == 0 && superuser()))
 		return;
-	for (;;)
+	while (must_await_announcement())
 	{
-		/*
-		 * a full barrier: "pgraft ha" sees the flag, or this process sees
-		 * that it must wait
-		 */
 		(void) pg_atomic_exchange_u32(&pgraft_ha_shared->wants_to_write, 1);
 		if (pg_atomic_read_u32(&pgraft_ha_shared->upgrade_holds) == 0)
 			pgraft_ha_wake_executor();
-		if (!must_await_announcement())
-			break;
 		(void) ConditionVariableTimedSleep(&pgraft_ha_shared->lease_changed, POLL_MS, pgraft_wait_event());
 		if (pgraft_ha_fenced())
 			pgraft_ha_require_lease();

@@ -295,7 +295,8 @@ set_foreign_timelines_aside(void)
 
 /*
  * Removes the history files that were set aside.  A restore begins at an earlier
- * checkpoint, and must see every timeline of the archive.
+ * checkpoint, and must see every timeline of the archive.  Also removes the placeholders of a recovery that
+ * was interrupted at its end, because the last one would pass for the latest timeline.
  */
 static void
 forget_foreign_timelines(void)
@@ -304,7 +305,8 @@ forget_foreign_timelines(void)
 	struct dirent *entry;
 
 	while ((entry = ReadDir(directory, XLOGDIR)) != NULL)
-		if (pg_str_endswith(entry->d_name, ".history" PGRAFT_HA_FORKED))
+		if (pg_str_endswith(entry->d_name, ".history" PGRAFT_HA_FORKED) ||
+			(IsTLHistoryFileName(entry->d_name) && pgraft_is_placeholder(psprintf(XLOGDIR "/%s", entry->d_name))))
 			(void) durable_unlink(psprintf(XLOGDIR "/%s", entry->d_name), FATAL);
 	FreeDir(directory);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * timeline_skip.c
- *	  Makes a promotion skip timeline numbers that are taken.
+ *	  Makes a promotion or a restore skip timeline numbers that are taken.
  *
  * PostgreSQL gives a new timeline the first number that has no history file.  Standbys and
  * restores look for the newest timeline in the same way, and stop at the first gap.  A standby
@@ -33,13 +33,67 @@
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogarchive.h"
+#include "access/xlogrecovery.h"
 #include "common/file_perm.h"
 
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
+#include "pgraft/restore_policy.h"
 
+static void end_redo(void);
+static TimeLineID last_known_timeline(void);
 static bool is_skipped(TimeLineID timeline);
 static bool write_placeholder(TimeLineID timeline, const char *text);
+
+static void (*next_rm_cleanup) (void) = NULL;
+
+void
+pgraft_ha_install_timeline_skip(void)
+{
+	next_rm_cleanup = RmgrTable[RM_XLOG_ID].rm_cleanup;
+	RmgrTable[RM_XLOG_ID].rm_cleanup = end_redo;
+}
+
+/*
+ * Skips timelines for a recovery that is no standby's, just before PostgreSQL chooses its number.  The archive
+ * may lack the cluster's newest timelines, and the cluster can have further promotions until it continues with
+ * this data.
+ */
+static void
+end_redo(void)
+{
+	TimeLineID	known;
+	TimeLineID	archived;
+
+	if (next_rm_cleanup != NULL)
+		next_rm_cleanup();
+	if (!ArchiveRecoveryRequested || StandbyMode || pgraft_ha_shared == NULL ||
+		(known = last_known_timeline()) == 0)
+		return;
+	archived = findNewestTimeLine(recoveryTargetTLI);
+	for (TimeLineID timeline = archived + 1; timeline <= Max(known, archived) + PGRAFT_RESTORE_MARGIN; timeline++)
+	{
+		char		name[MAXFNAMELEN];
+
+		TLHistoryFileName(name, timeline);
+		if (write_placeholder(timeline, PGRAFT_PLACEHOLDER) && XLogArchivingActive())
+			XLogArchiveNotify(name);
+	}
+}
+
+/* Returns the last timeline that this member knows of, or 0.  Without a majority its document may be empty. */
+static TimeLineID
+last_known_timeline(void)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+	PgraftHaWal wal;
+	TimeLineID	known;
+
+	pgraft_ha_read_document(document);
+	known = pgraft_ha_taken_timeline(document) + pgraft_ha_unrecorded_timelines(document);
+	pfree(document);
+	return pgraft_ha_read_wal(&wal) ? Max(known, Max(wal.timeline, 1)) : known;
+}
 
 /*
  * Also writes placeholders for the numbers that earlier promotions have skipped, because a

@@ -7,9 +7,14 @@
  * Left alone, they would choose one of themselves.  So this member proposes an epoch in which only its own
  * report counts.
  *
- * Only an operator's order discards commits that clients have made since the restore began, and it ends with
- * the server process that it was given to.  Any other restore names its beginning, the document checks that
- * (src/document/writes.c), and the other members save their old data, at least one of them.
+ * Only an order in the cluster document allows that for restored data (src/document/orders.c).  Only a running
+ * command gets one, and it lasts as long as that command or a READY request:
+ *
+ *	command		request			order						action
+ *	runs		PENDING			has another token			ORDER, unless another member's stands
+ *	any			READY			stands with its token		PROPOSE, once recovery has ended
+ *	ended		any other		stands for this member		CANCEL
+ *	any			any other		any							WAIT with the restored data
  *
  * A request applies to one timeline, so it ends with the promotion.  A member that was the primary with its
  * restored data must not repeat it, nor must one whose restore was abandoned for another.
@@ -25,74 +30,108 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/restore_policy.h"
+#include "pgraft/version.h"
 
-static bool is_unconfirmed(const PgraftRestoreInput *in);
-static bool awaits_restored_data(const PgraftRestoreInput *in);
+static bool is_restore(const PgraftRestoreRequest *request);
+static bool may_order(const PgraftRestoreInput *in);
+static bool may_complete(const PgraftRestoreInput *in);
 static bool may_go_back(const PgraftRestoreInput *in);
 static const PgraftHaEpoch *epoch_before_upgrade(const PgraftHaDocument *document);
 static void fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command);
-static void fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command);
+
+PgraftRestoreAction
+pgraft_order_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
+{
+	const PgraftHaDocument *document = input->document;
+	const PgraftRestoreRequest *request = &input->request;
+
+	memset(command, 0, sizeof(*command));
+	command->epoch = document->epoch;
+	command->member = input->id;
+	if (input->is_commanded)
+	{
+		command->kind = PGRAFT_HA_ORDER_RESTORE;
+		command->as.order_restore.token = request->token;
+		command->as.order_restore.previous = document->order.token;
+		return may_order(input) ? PGRAFT_RESTORE_ORDER : PGRAFT_RESTORE_IDLE;
+	}
+
+	/* the command has ended before it replaced the data */
+	if (is_restore(request) && request->timeline == 0 && !input->is_restoring)
+		return PGRAFT_RESTORE_OTHER_DATA;
+	command->kind = PGRAFT_HA_CANCEL_RESTORE;
+	command->as.cancel_restore.token = document->order.token;
+	return pgraft_ha_restoring_member(document) == input->id && !may_complete(input) ?
+		PGRAFT_RESTORE_CANCEL : PGRAFT_RESTORE_IDLE;
+}
 
 PgraftRestoreAction
 pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 {
 	const PgraftHaDocument *document = input->document;
-	PgraftRestoreKind kind = input->request.kind;
-	bool		is_chosen = document->force_target == input->id;
-	PgraftHaWrites writes = is_unconfirmed(input) ?
-		pgraft_ha_writes_since(document, input->id, input->request.began_at) : PGRAFT_WRITES_NONE;
+	const PgraftRestoreRequest *request = &input->request;
+	PgraftRestoreKind kind = request->kind;
 
 	if (input->is_restoring)
-		return writes == PGRAFT_WRITES_LIKELY && input->is_current ?
-			PGRAFT_RESTORE_TOO_LATE : PGRAFT_RESTORE_WAIT;
-	if (is_chosen && writes != PGRAFT_WRITES_NONE && awaits_restored_data(input))
-	{
-		fill_withdrawal(input, command);
-		return PGRAFT_RESTORE_WITHDRAW;
-	}
-	if (kind == PGRAFT_RESTORE_NONE || is_chosen || document->phase == PGRAFT_HA_NONE ||
-		input->wal.timeline == 0)
+		return PGRAFT_RESTORE_WAIT;
+	if (kind == PGRAFT_RESTORE_NONE || document->force_target == input->id ||
+		document->phase == PGRAFT_HA_NONE || input->wal.timeline == 0)
 		return PGRAFT_RESTORE_IDLE;
-	if (input->request.timeline != input->wal.timeline)
+
+	/* the command has not replaced the data yet */
+	if (kind == PGRAFT_RESTORE_PENDING && input->is_commanded && request->timeline == 0)
+		return PGRAFT_RESTORE_IDLE;
+	if (request->timeline != input->wal.timeline)
 		return PGRAFT_RESTORE_OTHER_DATA;
+	if (is_restore(request) && !may_complete(input))
+		return PGRAFT_RESTORE_WAIT;
 	if (kind == PGRAFT_RESTORE_UPGRADE && document->primary != input->id)
 		return PGRAFT_RESTORE_REPLACED;
-	if (kind == PGRAFT_RESTORE_CHECK)
-		return PGRAFT_RESTORE_WAIT;
 	if (kind >= PGRAFT_RESTORE_BACK && !may_go_back(input))
 		return PGRAFT_RESTORE_NO_WAY_BACK;
-	if (writes == PGRAFT_WRITES_LIKELY)
-		return input->is_current ? PGRAFT_RESTORE_TOO_LATE : PGRAFT_RESTORE_WAIT;
-	if (writes == PGRAFT_WRITES_POSSIBLE && pgraft_ha_asks_for_writes(document))
-		return PGRAFT_RESTORE_WAIT;
 	fill_command(input, command);
-	return writes == PGRAFT_WRITES_POSSIBLE ? PGRAFT_RESTORE_ASK : PGRAFT_RESTORE_PROPOSE;
+	return PGRAFT_RESTORE_PROPOSE;
 }
 
-/* Returns whether nobody has ordered the restore, or the server has been started again since. */
+/* Returns whether the request is for a restore to a point in time. */
 static bool
-is_unconfirmed(const PgraftRestoreInput *in)
+is_restore(const PgraftRestoreRequest *request)
+{
+	return request->kind == PGRAFT_RESTORE_PENDING || request->kind == PGRAFT_RESTORE_READY;
+}
+
+/* Returns whether the request is READY, its order stands, and its timeline has a number of its own. */
+static bool
+may_complete(const PgraftRestoreInput *in)
 {
 	const PgraftRestoreRequest *request = &in->request;
 
-	return request->kind == PGRAFT_RESTORE_ALONE ||
-		(request->kind == PGRAFT_RESTORE_ALWAYS && request->began_at != 0 &&
-		 in->started_at > request->began_at);
+	return request->kind == PGRAFT_RESTORE_READY && pgraft_ha_restoring_member(in->document) == in->id &&
+		in->document->order.token == request->token &&
+		(request->timeline == 0 || request->timeline > pgraft_last_used_timeline(in->document));
 }
 
 /*
- * Returns whether the epoch is one of a restore, and still waits for this member's report.
- *
- * Stored data of an older format version can end in such an epoch although clients wrote just before it.
- * The epoch has stopped all writes, and nothing is lost until this member reports.
+ * Returns whether the request needs an order, and can get one.  A READY one cannot: clients may have committed
+ * since its command had their commits archived.
  */
 static bool
-awaits_restored_data(const PgraftRestoreInput *in)
+may_order(const PgraftRestoreInput *in)
 {
 	const PgraftHaDocument *document = in->document;
+	uint32		restoring = pgraft_ha_restoring_member(document);
 
-	return document->phase == PGRAFT_HA_SEALING &&
-		pgraft_ha_find_epoch(document, document->epoch)->kind == PGRAFT_EPOCH_RESTORE;
+	return in->request.kind == PGRAFT_RESTORE_PENDING && in->request.token != 0 &&
+		document->order.token != in->request.token &&
+		(restoring == 0 || restoring == in->id) && document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS &&
+		document->phase != PGRAFT_HA_NONE && document->phase != PGRAFT_HA_FOLLOWING;
+}
+
+uint32
+pgraft_last_used_timeline(const PgraftHaDocument *document)
+{
+	return pgraft_ha_last_timeline(document) + pgraft_ha_unrecorded_timelines(document) +
+		(document->phase == PGRAFT_HA_ASSIGNED);
 }
 
 /* Returns whether this server has the old database, and loses no more than the request allows. */
@@ -163,20 +202,8 @@ fill_command(const PgraftRestoreInput *in, PgraftHaCommand *command)
 		pgraft_set_forced_kind(&command->as.force, PGRAFT_EPOCH_FORCED_GO_BACK, in->version);
 	else
 	{
-		command->as.force.saved_member = is_unconfirmed(in) ? PGRAFT_ANY_MEMBER : request->kept;
-		command->as.force.unwritten_since = is_unconfirmed(in) ? Max(request->began_at, 1) : 0;
+		command->as.force.saved_member = request->kept;
+		command->as.force.token = request->token;
 		pgraft_set_forced_kind(&command->as.force, PGRAFT_EPOCH_RESTORE, "");
 	}
-}
-
-/* Fills in the command that replaces this member's epoch by an ordinary failover. */
-static void
-fill_withdrawal(const PgraftRestoreInput *in, PgraftHaCommand *command)
-{
-	memset(command, 0, sizeof(*command));
-	command->kind = PGRAFT_HA_BEGIN_EPOCH;
-	command->epoch = in->document->epoch;
-	command->member = in->id;
-	command->as.begin_epoch.forced = true;
-	strlcpy(command->as.begin_epoch.reason, "a restore came too late", sizeof(command->as.begin_epoch.reason));
 }

@@ -221,7 +221,7 @@ report_promotion(RoleStep *step)
 	promoted->tag = in->wal.tag;
 	promoted->known_for = (int64) in->vacancy_age * 1000;
 	promoted->system_identifier = in->system_identifier;
-	promoted->last_commit_at = in->primary.last_commit_at;
+	promoted->last_commit_at = PGRAFT_WRITES_FOREVER;
 	pgraft_role_show(step, PGRAFT_HA_ROLE_PROMOTING, "reporting the promotion to the cluster");
 	pgraft_role_act(step, PGRAFT_ROLE_CLAIM, PGRAFT_SOON_MS);
 }

@@ -119,7 +119,7 @@ pgraft_ha_create_shmem(void)
 		pg_atomic_init_u32(&pgraft_ha_shared->upgrade_holds, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->awaits_first_write, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->wants_to_write, 0);
-		pg_atomic_init_u64(&pgraft_ha_shared->announced_at, 0);
+		pg_atomic_init_u32(&pgraft_ha_shared->restoring_member, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_working, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_silent, 0);
 		pg_atomic_init_u32(&pgraft_ha_shared->poolers_refusing, 0);
@@ -211,19 +211,17 @@ pgraft_ha_count_role_change(void)
 void
 pgraft_ha_publish_document(const PgraftHaDocument *document, bool loaded)
 {
-	int64		announced_at;
-
 	if (pgraft_ha_shared == NULL)
 		return;
-	announced_at = (int64) pg_atomic_read_u64(&pgraft_ha_shared->announced_at);
 
 	/*
-	 * first, so that commits already wait when "pgraft ha" reads that they
-	 * must
+	 * first, so that commits already wait or fail when somebody reads that
+	 * they must
 	 */
 	if (pg_atomic_exchange_u32(&pgraft_ha_shared->awaits_first_write,
-							   pgraft_ha_awaits_first_write(document, announced_at)) != 0)
+							   pgraft_ha_awaits_first_write(document)) != 0)
 		ConditionVariableBroadcast(&pgraft_ha_shared->lease_changed);
+	(void) pg_atomic_exchange_u32(&pgraft_ha_shared->restoring_member, pgraft_ha_restoring_member(document));
 	pgraft_write_block(&pgraft_ha_shared->document_version, &pgraft_ha_shared->document,
 					   document, sizeof(PgraftHaDocument));
 	pg_write_barrier();

@@ -27,12 +27,13 @@
  *		rival				on: this server had contact with another cluster of the same name lately
  *		losses				epochs in which an operator discarded transactions, oldest first; then
  *							those in which only one member is saved, as epoch:id
- *		saved				epochs for which one saved copy of the old data is enough, if this member has
- *							such a copy now
  *		lineage				the epochs from which the newest primary descends, newest first, each as
  *							epoch:base epoch:position:guards repairs (floor.h)
  *		promoted_behind		epoch in which this server was promoted with WAL from before a rollback, or 0
- *		format				the cluster's format version, for the pgraftctl of release 1.6
+ *		format				the cluster's format version
+ *		order				what has become of the last order of a restore, as a PgraftOrderState
+ *		order_member, order_token	its member and its token
+ *		used_timeline		the greatest number that a promotion has taken, or may be taking
  *		kept				on: this server has the database from before the last major upgrade;
  *							off: it has yet another one; absent if it has the cluster's
  *		lossless			on: that database lacks no commit
@@ -70,8 +71,6 @@
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "catalog/pg_control.h"
@@ -87,12 +86,10 @@
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
 #include "pgraft/display_facts.h"
-#include "pgraft/epoch_kinds.h"
 #include "pgraft/floor.h"
 #include "pgraft/ha.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
-#include "pgraft/member_files.h"
 #include "pgraft/proxies.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/request.h"
@@ -112,7 +109,6 @@ static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
 static void append_members(StringInfo text, const PgraftHaDocument *document);
 static void append_losses(StringInfo text, const PgraftHaDocument *document);
-static void append_saved(StringInfo text, const PgraftHaDocument *document);
 static void append_lineage(StringInfo text, const PgraftHaDocument *document);
 static void append_upgrade(StringInfo text, const PgraftHaDocument *document, const PgraftHaLocal *local);
 static void append_commands(StringInfo text, const PgraftHaDocument *document);
@@ -325,7 +321,9 @@ show_member_state(void)
 											  status.worker_state),
 					 pgraft_ha_hears_foreign_cluster() ? "on" : "off");
 	append_losses(&text, document);
-	append_saved(&text, document);
+	appendStringInfo(&text, " order=%d order_member=%u order_token=" UINT64_FORMAT " used_timeline=%u",
+					 document->order.state, document->order.member, document->order.token,
+					 pgraft_last_used_timeline(document));
 	append_lineage(&text, document);
 	appendStringInfo(&text, " promoted_behind=" UINT64_FORMAT, local.promoted_behind);
 	append_upgrade(&text, document, &local);
@@ -439,24 +437,6 @@ append_losses(StringInfo text, const PgraftHaDocument *document)
 		separator = ",";
 	}
 	appendStringInfo(text, " format=%d", document->format_version);
-}
-
-/* Appends the epochs whose loss a saved copy here covers.  It looks now, because operators delete copies. */
-static void
-append_saved(StringInfo text, const PgraftHaDocument *document)
-{
-	const char *separator = " saved=";
-
-	for (int i = 0; i < document->n_history; i++)
-	{
-		const PgraftHaEpoch *entry = &document->history[i];
-
-		if (entry->saved_member != PGRAFT_ANY_MEMBER ||
-			access(psprintf("%s/global/pg_control", pgraft_saved_data_path(DataDir, entry->epoch)), F_OK) != 0)
-			continue;
-		appendStringInfo(text, "%s" UINT64_FORMAT, separator, entry->epoch);
-		separator = ",";
-	}
 }
 
 /* Appends what a repair needs to check that this server has a member's acknowledged commits. */

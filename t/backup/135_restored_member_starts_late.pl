@@ -33,7 +33,7 @@ $cluster->start_run($_) for 2, 3;
 $cluster->wait_primary(not => 1);
 $cluster->start_run(1);
 $cluster->wait_until('the restored server can be read', sub { ($cluster->ask(1, $has_table) // '') eq 't' });
-$cluster->wait_until('the supervisor says that the data was restored', sub { $cluster->said(1) =~ /was restored to a point in time, but the cluster continues with other data/ });
+$cluster->wait_until('the supervisor says that the data was restored', sub { $cluster->said(1) =~ /was restored to a point in time, but no restore is ordered/ });
 is($cluster->query(1, $has_table), 't', 'the supervisor leaves the restored data as it is');
 unlike($cluster->said(1), qr/Rewinding|Cloning/, 'the supervisor does not repair a restored server');
 $cluster->stop_run($_, 'TERM') for 1, 2, 3;

@@ -1,14 +1,14 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A table was dropped.  The whole cluster is stopped, one member is restored to the moment
-# before, and started first: the others follow it, with nothing but "pgraftctl run".  Then
-# the same happens while the other members work, and "pgraftctl restore" decides.
+# before, and started first, as in a container.  "pgraftctl restore" waits for the others, and they
+# follow it.  Then the same happens while the other members work.
 
 use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
-use IO::Socket::INET;
+use IPC::Run;
 use PgraftCtl qw(:DEFAULT %run);
 use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
@@ -36,16 +36,16 @@ drop_table('first');
 system_or_bail('pg_ctl', 'stop', '-s', '-D', $data{$_}) for 2, 3, 1;
 restore_member('first');
 
-# other tests may use a port that is free, and would answer for these members
-my @held = map { IO::Socket::INET->new(LocalAddr => '127.0.0.1', LocalPort => $port{$_}, Proto => 'tcp') || die "could not hold port $port{$_}: $!" } 2, 3;
 $cluster->start_run(1);
 $cluster->wait_until('recovery has ended', sub { $cluster->said(1) =~ /archive recovery complete/ });
-@held = ();
+like($cluster->said(1), qr/but no restore is ordered.*run "pgraftctl restore -D/s, 'the supervisor names the command');
+my $command = IPC::Run::start([ qw(pgraftctl restore --yes --timeout 180 -D), $data{1} ], '>&', \my $said);
+$cluster->wait_until('the command asks for the others', sub { $command->pump_nb; $said =~ /Start the other members now/ });
 $cluster->start_run($_) for 2, 3;
+ok($command->finish, 'restore while the other members are stopped') or diag($said);
 everywhere('first');
-$cluster->wait_until('the supervisor has made the role of the restored member', \&can_log_in);
-like($cluster->said(1), qr/no other member is running: the cluster will continue with this data/, 'the supervisor says why the restored data counts');
-like($cluster->said(1), qr/continues with the restored data.*demotes this server/s, 'the restore begins before a failover can');
+ok(can_log_in(), 'the restored member has its role');
+is(join(' ', glob("$directory/*.before-*")), '', 'a primary has archived the newest commits, so no member saves its data');
 
 drop_table('second');
 $cluster->stop_run(1, 'TERM');
@@ -62,7 +62,7 @@ restore_command = 'cp $archive/%f %p || { echo %f | grep -q history || until gre
 CONF
 refused([ 'restore', '--yes', '-D', $data{1} ], 1, qr/has logged:.*startup process failure.*recovery has failed.*restore the backup again.*run: pgraftctl rejoin --force/s,
 	'restore to a target that the archive lacks');
-ok(!-e "$data{1}.pgraft/restored", 'a restore that failed leaves no restore request behind');
+is($cluster->query($cluster->wait_primary, 'CREATE TABLE after_failure (); SELECT 1'), 1, 'a restore that failed gives the writes back');
 like(slurp_file("$data{1}/postgresql.conf"), qr/^recovery_target_name = 'misspelt'/m, 'a restore that failed keeps its target');
 succeeds([ 'rejoin', '--force', '--yes', '-D', $data{1} ], qr/Done/, 'rejoin after a restore that failed');
 isnt($cluster->wait_stable, 1, 'the member is a standby again');

@@ -8,6 +8,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use File::Path qw(rmtree);
+use IPC::Run;
 use PgraftCtl;
 use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
@@ -96,9 +97,12 @@ sub restore_beside_stopped
 	system_or_bail('cp', '-a', "$directory/backup", $data{1});
 	append_to_file("$data{1}/recovery.signal", '');
 
-	my ($status, undef, $warnings) = pgraftctl('restore', '--yes', '-D', $data{1});
-	is($status, 0, 'restore while the other members are stopped');
-	like($warnings, qr/member 2 does not answer.*each member that may have more is saved/s, 'the command names those members');
+	my $command = IPC::Run::start([ qw(pgraftctl restore --yes --timeout 180 -D), $data{1} ], '>&', \my $said);
+	$cluster->wait_until('the command asks for the others', sub { $command->pump_nb; $said =~ /Start the other members now/ });
+	system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");
+	ok($command->finish, 'restore while a member is stopped') or diag($said);
+	like($said, qr/member 3 does not answer.*each member that may have more is saved/s, 'the command names that member');
+	$cluster->wait_until('member 2 has stopped streaming', sub { ($cluster->ask(2, 'SHOW pgraft.member_state') // '') =~ /role=(rewind|reclone)/ });
 	succeeds([ 'rejoin', '--yes', '-D', $data{$_} ], qr/Keeping its data in/, "member $_ is saved before its repair") for 2, 3;
 	$cluster->wait_stable(primary => 1);
 	return;

@@ -16,7 +16,7 @@ my $ROWS = "SELECT string_agg(n::text, ' ' ORDER BY n) FROM t";
 
 require_pgbackrest();
 set_up('restore_command');
-$cluster->expect_failovers(crash => 'any', operator => 'any');
+$cluster->expect_failovers(crash => 'any', operator => 'any', switchover => 'any');
 form_with_backups(3);
 $cluster->start_run($_) for 2, 3;
 my $scratch = "$sockets/scratch";
@@ -70,7 +70,20 @@ sub refusals
 	chmod(0, "$directory/repo1") or die "could not lock the repository: $!";
 	refused(restore_to($times[0], '--timeout', 1), 1, qr/would delete WAL that is not archived yet/, 'an archiver that lags');
 	chmod(0750, "$directory/repo1") or die "could not unlock the repository: $!";
+	archive_with("'true'");
+	refused(restore_to($times[0]), 1, qr/the archive lacks.*would delete WAL that is not archived yet/s, 'an archiver that only seems to work');
+	archive_with('DEFAULT');
+	like(back_up(1), qr/^0 /, 'a backup after that gap');
 	is($cluster->query(1, 'SELECT pg_postmaster_start_time()'), $started, 'no refusal has stopped the server');
+	return;
+}
+
+sub archive_with
+{
+	my ($command) = @_;
+
+	$cluster->query(1, $_) for "ALTER SYSTEM SET archive_command = $command", 'SELECT pg_reload_conf()';
+	$cluster->eventually_is(1, "SELECT current_setting('archive_command') = 'true'", $command eq 'DEFAULT' ? 'f' : 't', "archive_command = $command");
 	return;
 }
 
@@ -96,6 +109,7 @@ sub restores
 	restored($times[2], '1 2 3', qr/which a restore has abandoned since/, 'a later target on the abandoned timeline');
 	restored($unarchived, '1 2 3 4 6', qr/Recovery leads from backup/, 'a target that was not archived before the first restore');
 	restored($after_restore, '1 5', qr/from backup @{[ (backups(1))[0] ]} /, 'a target whose newest backup is on another timeline');
+	restored(after_a_crash(), '1 5 7', qr/Recovery leads from backup/, 'a target that a crash had left unarchived');
 	return;
 }
 
@@ -133,6 +147,22 @@ sub without_primary
 	$cluster->start_run($_) for 2, 3;
 	is($cluster->query($cluster->wait_primary(not => 1), $ROWS), '1 2 3 4', 'the other members keep their data again');
 	return;
+}
+
+# All members crash with a commit that is not archived.  Returns a time after it.
+sub after_a_crash
+{
+	my $time = commit(7);
+
+	$cluster->stop_run($_, 'TERM') for 2, 3;
+	system_or_bail('pg_ctl', 'stop', '-s', '-m', 'immediate', '-D', $data{1});
+	my $command = IPC::Run::start([ 'pgraftctl', @{ restore_to($times[0], '--timeout', 180) } ], '>&', \my $said);
+	$cluster->wait_until('the command asks for the others', sub { $command->pump_nb; $said =~ /Start the other members now|error:/ });
+	ok(-e "$_/global/pg_control", 'without a primary, the member saves its data') for (glob("$data{1}.before-restore-*"))[0] // $directory;
+	$cluster->start_run($_) for 2, 3;
+	ok($command->finish, 'a restore that waits for its majority') or diag($said);
+	$cluster->wait_stable(primary => 1);
+	return $time;
 }
 
 # The recovery waits for a file, so that it cannot end before the signal.

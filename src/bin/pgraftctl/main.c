@@ -33,7 +33,7 @@
 #include "proxy/proxy.h"
 #include "repair/repair.h"
 #include "repository/repository.h"
-#include "restore/restore.h"
+#include "restore/order.h"
 #include "restore/test.h"
 #include "server/server.h"
 #include "status/status.h"
@@ -126,6 +126,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_accept,
 	&ctl_cmd_recover,
 	&ctl_cmd_restore,
+	&ctl_cmd_cancel_restore,
 	&ctl_cmd_scratch,
 	&ctl_cmd_drops,
 	&ctl_cmd_restore_test,

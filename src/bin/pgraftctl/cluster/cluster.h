@@ -281,7 +281,6 @@ typedef struct CtlState
 	char	   *hosts;
 	char	   *ports;
 	char	   *losses;
-	char	   *saved;
 	char	   *lineage;
 	uint64		promoted_behind;
 	char	   *working;		/* only for the session of a copy */
@@ -293,6 +292,9 @@ typedef struct CtlState
 	bool		is_kept;		/* it is the one from before that upgrade */
 	bool		is_lossless;	/* and lacks no commit */
 	int			proxy_timeout;	/* seconds; 0 = there is no proxy */
+	int			format_version;
+	PgraftHaOrder order;		/* the last one of a restore */
+	uint32		used_timeline;
 } CtlState;
 
 /*
@@ -566,9 +568,6 @@ extern bool ctl_find_primary(const char *from, const char *credentials, int seco
  * counts if its epoch is not older than source->confirmed, and no other server is the primary.
  */
 extern bool ctl_confirm_primary(const CtlSource *source);
-
-/* Asks the members for a saved copy that is enough for this epoch's loss.  Returns one's id, or NULL. */
-extern char *ctl_find_saved_copy(const CtlSource *source, uint64 epoch);
 
 /* Closes the connection of the source, and zeroes it. */
 extern void ctl_forget_source(CtlSource *source);

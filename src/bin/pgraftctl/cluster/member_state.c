@@ -96,7 +96,6 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->ids = value_of(text, "ids");
 		state->incarnations = value_of(text, "incarnations");
 		state->losses = value_of(text, "losses");
-		state->saved = value_of(text, "saved");
 		state->lineage = value_of(text, "lineage");
 		state->promoted_behind = strtou64(value_of(text, "promoted_behind"), NULL, 10);
 		state->working = value_of(text, "working");
@@ -108,6 +107,11 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->is_kept = strcmp(value_of(text, "kept"), "on") == 0;
 		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;
 		state->proxy_timeout = ctl_number_of(value_of(text, "proxy_timeout"));
+		state->format_version = ctl_number_of(value_of(text, "format"));
+		state->order.state = ctl_number_of(value_of(text, "order"));
+		state->order.member = (uint32) strtoul(value_of(text, "order_member"), NULL, 10);
+		state->order.token = strtou64(value_of(text, "order_token"), NULL, 10);
+		state->used_timeline = (uint32) strtoul(value_of(text, "used_timeline"), NULL, 10);
 		state->hosts = value_of(text, "hosts");
 		state->ports = value_of(text, "ports");
 	}

@@ -240,22 +240,6 @@ ctl_confirm_primary(const CtlSource *source)
 	}
 }
 
-char *
-ctl_find_saved_copy(const CtlSource *source, uint64 epoch)
-{
-	CtlSearch	search = {.cluster = source->cluster, .logins = {source->login}, .asks_all = true};
-
-	if (source->address == NULL || source->is_source_host)
-		return NULL;
-	ctl_add_candidate(&search, source->address, 0);
-	(void) ctl_search_primary(&search);
-	for (int i = 0; i < search.n_candidates; i++)
-		for (char **saved = ctl_split_list(search.candidates[i].state.saved); *saved != NULL; saved++)
-			if (search.candidates[i].login != NULL && strtou64(*saved, NULL, 10) == epoch)
-				return search.candidates[i].state.node;
-	return NULL;
-}
-
 bool
 ctl_check_major(const char *data_directory, const CtlSource *source)
 {

@@ -148,7 +148,7 @@ await_comparison(CtlPolicyHost *host, int seconds)
 static bool
 can_save_data(CtlPolicyHost *host)
 {
-	if (ctl_can_keep_old_data(host->directory, &host->source))
+	if (ctl_can_keep_old_data(host->directory))
 		return true;
 	host->summary = "there is no space to save the transactions that a failover has discarded";
 	return false;
@@ -197,7 +197,7 @@ save_data(CtlPolicyHost *host)
 			return PGRAFT_ACTION_FAILED;
 	}
 	return can_save_data(host) ?
-		ctl_result_of(ctl_keep_old_data(directory, &host->source)) : PGRAFT_ACTION_NO_ROOM;
+		ctl_result_of(ctl_keep_old_data(directory)) : PGRAFT_ACTION_NO_ROOM;
 }
 
 /* Rewinds, restores or clones the stopped server. */

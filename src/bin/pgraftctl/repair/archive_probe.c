@@ -45,7 +45,8 @@ typedef struct Archive
 	bool		hangs;
 } Archive;
 
-static bool read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork);
+static bool read_fork(const char *data_directory, uint32 timeline, uint32 *parent, uint32 *former,
+					  uint64 *fork);
 static char *find_segment(Archive *archive, uint32 former, uint32 newest, XLogSegNo segment);
 static bool continues_after(Archive *archive, uint32 timeline, uint64 fork);
 static bool open_archive(Archive *archive, const char *data_directory);
@@ -64,6 +65,14 @@ ctl_archive_may_have(const char *data_directory, const char *name)
 	return archive.command != NULL && (has_file(&archive, name) || archive.hangs);
 }
 
+bool
+ctl_archive_has(const char *data_directory, const char *name)
+{
+	Archive		archive;
+
+	return open_archive(&archive, data_directory) && has_file(&archive, name);
+}
+
 /* A working primary may have archived more since.  So the file that was missing must still be missing. */
 char *
 ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, char **missing)
@@ -71,21 +80,22 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 	Archive		archive = {.directory = data_directory, .command = ctl_read_setting(data_directory, "restore_command")};
 	ControlFileData control;
 	char	   *later = NULL;
+	uint32		parent;
 	uint32		former;
 	XLogSegNo	last;
 
 	*end = 0;
-	if (!read_fork(data_directory, timeline, &former, end) || archive.command == NULL ||
+	if (!read_fork(data_directory, timeline, &parent, &former, end) || archive.command == NULL ||
 		ctl_read_control(data_directory, &control) != CTL_CONTROL_GOOD)
 		return NULL;
 	archive.segment_size = (int) control.xlog_seg_size;
 	last = *end / archive.segment_size;
 	for (int i = 1; i <= FAR_SEGMENTS && later == NULL; i = i < NEAR_SEGMENTS ? i + 1 : 2 * i)
-		later = find_segment(&archive, former, timeline - 1, last + i);
+		later = find_segment(&archive, former, parent, last + i);
 
 	/* the next record may continue in the next segment */
 	for (int i = 0; later != NULL && i <= 1; i++)
-		if (find_segment(&archive, former, timeline - 1, last + i) == NULL)
+		if (find_segment(&archive, former, parent, last + i) == NULL)
 		{
 			*missing = ctl_segment_name(former, last + i, archive.segment_size);
 			return later;
@@ -96,11 +106,11 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 }
 
 /*
- * Reads where the timeline begins, and which one has the WAL there.  That need not be its parent: PostgreSQL
+ * Reads where the timeline begins, its parent, and which one has the WAL there.  That need not be its parent: PostgreSQL
  * names the timeline that recovery was heading for.  Exits if the history cannot be read.
  */
 static bool
-read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *fork)
+read_fork(const char *data_directory, uint32 timeline, uint32 *parent, uint32 *former, uint64 *fork)
 {
 	const char *history;
 	const char *rest;
@@ -108,7 +118,7 @@ read_fork(const char *data_directory, uint32 timeline, uint32 *former, uint64 *f
 
 	ctl_exit_unless(ctl_read_own_history(data_directory, timeline, &history));
 	rest = history;
-	while (pgraft_next_switch(&rest, former, &lsn))
+	while (pgraft_next_switch(&rest, parent, &lsn))
 		*fork = lsn;
 	while (pgraft_next_switch(&history, former, &lsn) && lsn <= *fork)
 		;

@@ -9,9 +9,7 @@
  * tablespaces, so a server that is started there touches nothing of the member.  The copy gets
  * its name when it is complete and on disk.
  *
- * Without space for the copy there is no repair, unless the operator waives it with --skip-save.  After
- * a restore that nobody has confirmed, another member's copy is enough too.  That member is asked each time,
- * because its copy may have been deleted.
+ * Without space for the copy there is no repair, unless the operator waives it with --skip-save.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -37,11 +35,8 @@
 
 static char *wanted_copy(const char *data_directory);
 static char *waiver_path(const char *data_directory);
-static bool has_space(const char *data_directory, const char *copy);
 static void report_lack_of_space(const char *data_directory, const char *copy);
 static void suggest_waiver(const char *data_directory);
-static char *find_other_copy(const char *data_directory, const CtlSource *source);
-static bool save_copy(const char *data_directory, const char *copy);
 static uint64 size_of_data(const char *data_directory);
 static uint64 size_of_entries(const char *directory);
 static bool is_kept(const char *name);
@@ -139,15 +134,15 @@ ctl_will_keep_old_data(const char *directory)
 {
 	char	   *copy = wanted_copy(directory);
 
-	return copy != NULL && has_space(directory, copy);
+	return copy != NULL && ctl_has_room_to_save(directory, copy);
 }
 
 bool
-ctl_can_keep_old_data(const char *directory, const CtlSource *source)
+ctl_can_keep_old_data(const char *directory)
 {
 	char	   *copy = wanted_copy(directory);
 
-	if (copy == NULL || has_space(directory, copy) || find_other_copy(directory, source) != NULL)
+	if (copy == NULL || ctl_has_room_to_save(directory, copy))
 		return true;
 	report_lack_of_space(directory, copy);
 	return false;
@@ -165,47 +160,26 @@ ctl_size_to_keep(const char *data_directory, char **parent)
 }
 
 bool
-ctl_keep_old_data(const char *directory, const CtlSource *source)
+ctl_keep_old_data(const char *directory)
 {
 	char	   *copy = wanted_copy(directory);
-	char	   *other;
-	bool		fits;
 
 	if (copy == NULL)
 		return true;
-	fits = has_space(directory, copy);
-	if (fits && save_copy(directory, copy))
+	if (!ctl_can_keep_old_data(directory))
+		return false;
+	ctl_progress("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
+	if (ctl_save_data(directory, copy))
 		return true;
-	other = find_other_copy(directory, source);
-	if (other != NULL)
-		pg_log_warning("could not keep a copy of the old data, continuing because member %s has saved its own", other);
-	else if (!fits)
-		report_lack_of_space(directory, copy);
-	else
-		suggest_waiver(directory);
-	return other != NULL;
+	suggest_waiver(directory);
+	return false;
 }
 
-/* Returns the id of a member whose copy is enough instead of this one's, or NULL. */
-static char *
-find_other_copy(const char *data_directory, const CtlSource *source)
-{
-	char	   *directory = ctl_consensus_directory(data_directory);
-	uint64		epoch;
-
-	(void) ctl_read_discarded_epoch(directory, &epoch);
-
-	/* a copy from before an epoch lacks the commits of that epoch */
-	return epoch > ctl_acknowledged_commit(directory).epoch ? ctl_find_saved_copy(source, epoch) : NULL;
-}
-
-/* Makes the copy.  Returns false after an error message, and then leaves no part of it. */
-static bool
-save_copy(const char *data_directory, const char *copy)
+bool
+ctl_save_data(const char *data_directory, const char *copy)
 {
 	char	   *half = psprintf("%s.half", copy);
 
-	ctl_progress("A failover has discarded transactions that this server has.  Keeping its data in \"%s\" ...\n", copy);
 	(void) ctl_remove_tree(half);
 	if (!copy_data(data_directory, half) || !ctl_move_tree(half, copy) || fsync_parent_path(copy) != 0)
 	{
@@ -246,8 +220,8 @@ waiver_path(const char *data_directory)
 	return pgraft_member_file_path(ctl_consensus_directory(data_directory), PGRAFT_FILE_NO_SAVE);
 }
 
-static bool
-has_space(const char *data_directory, const char *copy)
+bool
+ctl_has_room_to_save(const char *data_directory, const char *copy)
 {
 	uint64		free_bytes;
 

@@ -234,8 +234,8 @@ ctl_find_later_wal(PGconn *connection, uint64 lsn)
 		print_last_commit(connection, best);
 	}
 	pg_log_warning_detail("%s is saved next to its data directory, before it is replaced.",
-						  best != NULL ? "Its data" : "The data of each member that may have more");
-	return best != NULL ? (uint32) strtoul(best->id, NULL, 10) : PGRAFT_EVERY_MEMBER;
+						  is_unknown ? "The data of each member that may have more" : "Its data");
+	return is_unknown ? PGRAFT_EVERY_MEMBER : (uint32) strtoul(best->id, NULL, 10);
 }
 
 /*

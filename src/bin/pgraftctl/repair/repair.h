@@ -474,14 +474,20 @@ extern bool ctl_waive_old_data(const char *data_directory);
 /* Returns whether a repair would first copy the old data aside, and has room for that. */
 extern bool ctl_will_keep_old_data(const char *directory);
 
-/* Returns false after an error message if that copy does not fit, and no other member's replaces it. */
-extern bool ctl_can_keep_old_data(const char *directory, const CtlSource *source);
+/* Returns false after an error message if that copy does not fit. */
+extern bool ctl_can_keep_old_data(const char *directory);
 
 /* Returns the space that the copy needs in the directory *parent, or 0 if there will be none. */
 extern uint64 ctl_size_to_keep(const char *data_directory, char **parent);
 
 /* Makes that copy of a stopped server, if it is needed.  Returns false after an error message. */
-extern bool ctl_keep_old_data(const char *directory, const CtlSource *source);
+extern bool ctl_keep_old_data(const char *directory);
+
+/* Returns whether a copy of the data fits at that path. */
+extern bool ctl_has_room_to_save(const char *data_directory, const char *copy);
+
+/* Copies a stopped server's data there.  Returns false after an error message, and then leaves no part of it. */
+extern bool ctl_save_data(const char *data_directory, const char *copy);
 
 /* ---- logins.c ---- */
 
@@ -499,28 +505,16 @@ extern bool ctl_may_be_restored(const char *data_directory);
 /* Warns that the cluster does not continue with the restored data, and names the ways out. */
 extern void ctl_report_restored(const char *data_directory);
 
-/*
- * Writes the request that the cluster continue with the restored data (src/ha/restored.c).  `timeline` is
- * that of the restored data, or 0 before its recovery.  A repair first saves the data of member
- * `saved`, which
- * may be 0.  Returns false after an error message.
- */
-extern bool ctl_request_restore(const char *data_directory, PgraftRestoreKind kind, uint32 timeline,
-								uint32 saved);
-
 /* Returns the recovery target as a line of postgresql.conf, or NULL if there is none. */
 extern char *ctl_read_target(const char *data_directory);
-
-/*
- * Writes that request before the supervisor starts a restored server, if no other member runs.  Otherwise
- * warns.
- */
-extern void ctl_detect_restore(const char *data_directory);
 
 /* ---- archive_probe.c ---- */
 
 /* Returns whether the member's restore_command supplies this file, or is too slow to tell. */
 extern bool ctl_archive_may_have(const char *data_directory, const char *name);
+
+/* Returns whether it does so for certain. */
+extern bool ctl_archive_has(const char *data_directory, const char *name);
 
 /*
  * Searches the archive for WAL behind a gap at the fork of `timeline`, and sets *end to that fork.  Returns

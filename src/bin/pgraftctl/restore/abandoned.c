@@ -97,6 +97,5 @@ check_fork(PGconn *connection, const char *data_directory, uint32 timeline, cons
 		return true;
 	pg_log_error_hint("The other members keep their data.  Restore a backup from before the target again, with \"recovery_target_timeline = %s\".",
 					  wanted);
-	pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(), ctl_shell_word(data_directory));
 	return false;
 }

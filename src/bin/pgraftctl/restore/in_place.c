@@ -1,10 +1,14 @@
 /*-------------------------------------------------------------------------
  *
  * in_place.c
- *	  Gives a member the files of a backup, and the settings that recover it to a point in time.
+ *	  Replaces the data of a member by a backup, for "pgraftctl restore" with a target.
  *
- * The backup replaces the data as in a repair (datadir/copy.c).  So the member keeps its configuration and
- * its disks, and after an interruption it is cloned, or restored by another call.
+ * The newest commits are secured before any file is deleted:
+ *
+ *	the cluster has					what happens
+ *	a primary						it takes the order, and archives its commits
+ *	a primary that does not archive	refused, unless --allow-data-loss gives up those commits
+ *	no primary						this member saves its data, and the others' follow later (completion.c)
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -15,43 +19,236 @@
  */
 #include "pgraftctl.h"
 
+#include <time.h>
+#include <unistd.h>
+
 #include "cluster/cluster.h"
 #include "repair/repair.h"
-#include "restore/restore.h"
+#include "restore/order.h"
 #include "server/gate.h"
 #include "supervise/supervise.h"
 
+typedef struct InPlace
+{
+	CtlOptions *options;
+	const CtlIdentity *identity;
+	CtlSearch	search;			/* its connection is the primary's, or NULL */
+	CtlStanza	stanza;
+	const char *saved_copy;		/* where the member's data goes; NULL =
+								 * nowhere */
+} InPlace;
+
+static bool prepare(InPlace *restore, CtlRecovery *recovery);
+static bool find_primary(InPlace *restore);
+static bool accepts_loss(const InPlace *restore, const char *hint);
+static bool plan_saved_copy(InPlace *restore);
+static bool order_and_archive(InPlace *restore);
+static void hand_over(const InPlace *restore);
+static bool await_successor(const InPlace *restore);
+static bool stop_member(const InPlace *restore, CtlLocalMember *member);
 static bool admit(const char *directory, CtlLocalMember *member);
-static bool plan(const CtlOptions *options, CtlRecovery *recovery);
 static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
 						 const CtlRecovery *recovery);
 
+#define ARCHIVER_HINT "Repair archiving, take a new backup if the archive has a gap, or raise --timeout."
+
 bool
-ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *recovery)
+ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char *question,
+				   CtlRecovery *recovery, bool *is_ready)
 {
 	const char *directory = options->data_directory;
+	InPlace    *restore = pg_malloc0(sizeof(InPlace));
 	CtlLocalMember member;
 
-	if (!ctl_check_not_root() || !admit(directory, &member))
+	restore->options = options;
+	restore->identity = identity;
+	if (!admit(directory, &member))
 		return false;
-	if (!ctl_archive_newest_commits(options, &member.identity) || !plan(options, recovery) ||
-		!ctl_check_member_recovers(directory, recovery))
+	if (!prepare(restore, recovery))
 	{
 		pg_log_info("nothing was modified");
 		return false;
 	}
 	ctl_print_recovery(recovery);
 	ctl_warn_of_slots_at_restore(directory);
-	if (!ctl_confirm_local(options, question) || ctl_cmd_stop.run(options) != CTL_OK ||
-		!(ctl_has_supervisor_lock() || ctl_lock_supervisor(directory)) || !admit(directory, &member))
+	if (!ctl_confirm_local(options, question) || !order_and_archive(restore) || !stop_member(restore, &member))
 		return false;
-	if (member.facts.is_running)
-		return ctl_fail("the server in \"%s\" was started again", directory);
+	*is_ready = restore->search.primary.address != NULL;
 	if (replace_data(options, &member, recovery))
-		return true;
+		return ctl_flush_data(directory) &&
+			ctl_renew_request(*is_ready ? PGRAFT_RESTORE_READY : PGRAFT_RESTORE_PENDING, 0, 0);
 	pg_log_error_hint("Retry the command, perhaps with an older backup.  To make this server a standby instead, run: %s rejoin --force -D %s",
 					  ctl_program(), ctl_shell_word(directory));
 	return false;
+}
+
+/* Chooses the backup, and checks all that can be checked before the operator is asked. */
+static bool
+prepare(InPlace *restore, CtlRecovery *recovery)
+{
+	const CtlOptions *options = restore->options;
+	const char *segment = NULL;
+	PGconn	   *primary;
+
+	if (!find_primary(restore))
+		return false;
+	primary = restore->search.connection;
+	if (primary != NULL)
+	{
+		ctl_complete_target(primary, &ctl_given_target);
+		segment = ctl_commit_and_archive(primary, options->timeout_seconds);
+		if (segment == NULL && !accepts_loss(restore, ARCHIVER_HINT))
+			return false;
+	}
+	restore->stanza = ctl_read_stanza(NULL);
+	ctl_given_target.checks_all_wal = true;
+	return ctl_plan_recovery(recovery, &restore->stanza, &ctl_given_target, options->allow_data_loss) &&
+		ctl_check_member_recovers(options->data_directory, recovery) &&
+		(segment == NULL || ctl_repository_reaches(&restore->stanza, primary, segment) ||
+		 accepts_loss(restore, ARCHIVER_HINT)) &&
+		(primary != NULL || plan_saved_copy(restore));
+}
+
+/* Connects to the primary, if there is one.  Returns false if the restore must not continue. */
+static bool
+find_primary(InPlace *restore)
+{
+	CtlSearch  *search = &restore->search;
+	CtlSearchResult result;
+
+	*search = ctl_search_for_restore(restore->options, restore->identity);
+	result = ctl_search_primary(search);
+	if (result == CTL_SERVER_TOO_OLD)
+		return false;
+	if (result == CTL_PRIMARY_FOUND)
+		return ctl_check_may_order(&search->primary.state, restore->identity);
+	for (int i = 0; i < search->n_candidates; i++)
+		if (!ctl_check_may_order(&search->candidates[i].state, restore->identity))
+			return false;
+	if (result == CTL_NO_PRIMARY)
+	{
+		pg_log_warning("no primary could be asked to archive its newest commits");
+		return true;
+	}
+	pg_log_warning("%s", search->doubt);
+	return accepts_loss(restore, "Let a superuser log in to the primary with PGUSER and ~/.pgpass, or stop the servers that cannot be asked.");
+}
+
+/* Returns whether the operator has given up the commits that are not archived.  Prints an error if not. */
+static bool
+accepts_loss(const InPlace *restore, const char *hint)
+{
+	if (ctl_end_requested || restore->options->allow_data_loss)
+		return !ctl_end_requested;
+	pg_log_error("a restore %s delete WAL that is not archived yet", restore->search.connection != NULL ? "would" : "might");
+	pg_log_error_hint("%s", hint);
+	pg_log_error_hint("To lose that WAL, add --allow-data-loss.");
+	return false;
+}
+
+/* Decides where the member saves its data.  A backup that was restored into it has no commits of its own. */
+static bool
+plan_saved_copy(InPlace *restore)
+{
+	const char *directory = restore->options->data_directory;
+	const char *copy = pgraft_own_path(directory, psprintf("before-restore-%lld", (long long) time(NULL)));
+	ControlFileData control;
+
+	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, "recovery.signal") ||
+		(ctl_read_control(directory, &control) == CTL_CONTROL_GOOD &&
+		 ctl_was_restored(directory, Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI))))
+		return true;
+	if (!ctl_has_room_to_save(directory, copy))
+	{
+		pg_log_warning("there is no space for a copy of this member's data in \"%s\"", ctl_parent(copy));
+		return accepts_loss(restore, "First start a majority of the members, so that a primary can archive that WAL.");
+	}
+	pg_log_warning_detail("This member's data is first saved in \"%s\".", copy);
+	pg_log_warning_hint("To do without that copy, first start a majority of the members.");
+	restore->saved_copy = copy;
+	return true;
+}
+
+/* Orders the restore, and has the commits archived that clients have made since the plan. */
+static bool
+order_and_archive(InPlace *restore)
+{
+	PGconn	   *primary = restore->search.connection;
+	const char *segment;
+
+	if (!ctl_begin_order(restore->options, restore->identity, 0))
+		return false;
+	if (primary == NULL)
+		return true;
+	if (!ctl_place_order(primary))
+		return false;
+	segment = ctl_archive_commits(primary, restore->options->timeout_seconds);
+	if ((segment == NULL || !ctl_repository_reaches(&restore->stanza, primary, segment)) &&
+		!accepts_loss(restore, ARCHIVER_HINT))
+		return false;
+	hand_over(restore);
+	PQfinish(primary);
+	return true;
+}
+
+/*
+ * Switches over if this member is the primary.  A cancellation then finds a primary with all commits, also in
+ * mode async or during a pause.
+ */
+static void
+hand_over(const InPlace *restore)
+{
+	PGconn	   *primary = restore->search.connection;
+	const CtlState *state = &restore->search.primary.state;
+	PGresult   *result;
+
+	if (ctl_number_of(state->node) != restore->identity->node_id || ctl_count_items(state->ids) < 2)
+		return;
+	ctl_progress("Switching over, so that another member keeps the cluster's data ...\n");
+	result = ctl_try_query(primary, "SELECT pgraft_switchover()", 0, NULL, CTL_COMMAND_SECONDS);
+
+	/* the demotion may end this session before the answer */
+	if (!ctl_has_state(result, "55") && await_successor(restore))
+		return;
+	pg_log_warning("could not switch over, so a cancellation may not bring back the newest commits");
+	pg_log_warning_detail("They are archived, so another restore can.");
+}
+
+/* Returns whether another member becomes the primary soon. */
+static bool
+await_successor(const InPlace *restore)
+{
+	CtlWait		wait = ctl_begin_wait("the switchover", CTL_SECONDS(CTL_LONG_SECONDS), CTL_SLOW_POLL_MS);
+
+	do
+	{
+		CtlSearch	search = ctl_search_for_restore(restore->options, restore->identity);
+		bool		is_found;
+
+		search.need = CTL_NEEDS_SESSION;
+		is_found = ctl_search_primary(&search) == CTL_PRIMARY_FOUND;
+		PQfinish(search.connection);
+		if (is_found && ctl_number_of(search.primary.state.node) != restore->identity->node_id)
+			return true;
+	} while (ctl_keep_waiting(&wait));
+	return false;
+}
+
+/* Stops the server, and saves its data if that was planned. */
+static bool
+stop_member(const InPlace *restore, CtlLocalMember *member)
+{
+	const char *directory = restore->options->data_directory;
+
+	if (ctl_end_requested || ctl_cmd_stop.run(restore->options) != CTL_OK ||
+		!(ctl_has_supervisor_lock() || ctl_lock_supervisor(directory)) || !admit(directory, member))
+		return false;
+	if (member->facts.is_running)
+		return ctl_fail("the server in \"%s\" was started again", directory);
+	if (restore->saved_copy != NULL)
+		ctl_progress("Keeping this member's data in \"%s\" ...\n", restore->saved_copy);
+	return (restore->saved_copy == NULL || ctl_save_data(directory, restore->saved_copy)) && !ctl_end_requested &&
+		ctl_remove_file(pgraft_member_file_path(member->identity.directory, PGRAFT_FILE_CHECKSUM_FAILED));
 }
 
 /* Passes the gate.  What an interrupted repair or restore has left is about to be replaced. */
@@ -64,17 +261,6 @@ admit(const char *directory, CtlLocalMember *member)
 	if (member->is_witness)
 		return ctl_fail("the server in \"%s\" is a witness, which has no data to restore", directory);
 	return ctl_check_member(member, PGRAFT_FOR_RESTORE);
-}
-
-/* Chooses the backup. */
-static bool
-plan(const CtlOptions *options, CtlRecovery *recovery)
-{
-	CtlStanza  *stanza = pg_malloc(sizeof(CtlStanza));
-
-	*stanza = ctl_read_stanza(NULL);
-	ctl_given_target.checks_all_wal = true;
-	return ctl_plan_recovery(recovery, stanza, &ctl_given_target, options->allow_data_loss);
 }
 
 /* A sole member has no other copy, so it keeps its data until the backup is complete, if there is room. */

@@ -297,12 +297,6 @@ extern CtlLocalCluster ctl_prepare_local_cluster(const CtlOptions *options);
 
 /* ---- unarchived.c ---- */
 
-/*
- * Finds the primary, and consults it about ctl_given_target.  Returns false after an error message if a
- * running member may have commits that are not archived.  Without a primary, it only warns.
- */
-extern bool ctl_archive_newest_commits(const CtlOptions *options, const CtlIdentity *identity);
-
 /* Prepares a search for a superuser's session on the primary of this member, whose server may be stopped. */
 extern CtlSearch ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity);
 
@@ -322,14 +316,6 @@ extern bool ctl_check_member_recovers(const char *directory, const CtlRecovery *
  * that.
  */
 extern bool ctl_write_recovery_settings(const char *directory, const CtlRecovery *recovery);
-
-/* ---- in_place.c ---- */
-
-/*
- * Plans the recovery to ctl_given_target, asks `question`, stops the member, and gives it the backup's
- * files and the settings of that recovery.  The supervisor's lock stays with this process.
- */
-extern bool ctl_restore_in_place(CtlOptions *options, const char *question, CtlRecovery *recovery);
 
 /* ---- abandoned.c ---- */
 

@@ -4,8 +4,8 @@
  *	  Has the primary archive its newest commits, before a restore deletes them on all members.
  *
  * The member that is restored may be stopped, so the primary is searched for among the members that its
- * consensus directory has recorded.  If none is found but a member may be the primary, the restore needs
- * --allow-data-loss.
+ * consensus directory has recorded.  An archiver with nothing left to do proves nothing: it may be turned off,
+ * or write elsewhere.  So the segments are looked up in the repository, too.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -16,44 +16,23 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/restored.h"
+
 #include "cluster/search.h"
-#include "restore/restore.h"
+#include "restore/order.h"
 #include "server/server.h"
 
+/* The name lets it pass a standing order, which this command may be about to replace. */
+#define EMPTY_COMMIT \
+	"SELECT set_config('application_name', '" PGRAFT_RESTORE_SESSION "', true)," \
+	" set_config('synchronous_commit', 'local', true), pg_current_xact_id()"
+
+#define READ_HISTORY \
+	"SELECT (pg_control_system()).system_identifier, setting," \
+	" pg_read_file('pg_wal/' || left($1, 8) || '.history', 0, 1 << 24, true)" \
+	" FROM pg_settings WHERE name = 'wal_segment_size'"
+
 static bool await_archiver(PGconn *primary, const char *segment, int seconds);
-
-bool
-ctl_archive_newest_commits(const CtlOptions *options, const CtlIdentity *identity)
-{
-	CtlSearch	search = ctl_search_for_restore(options, identity);
-	CtlSearchResult result = ctl_search_primary(&search);
-	bool		is_found = result == CTL_PRIMARY_FOUND;
-	bool		is_archived;
-
-	if (result == CTL_SERVER_TOO_OLD)
-		return false;
-	if (result == CTL_NO_PRIMARY)
-	{
-		pg_log_warning("no primary could be asked to archive its newest commits");
-		pg_log_warning_detail("Commits that are not archived cannot be restored, and will be deleted.");
-		pg_log_warning_hint("To keep them, first start a majority of the members.");
-		return true;
-	}
-	if (!is_found)
-		pg_log_warning("%s", search.doubt);
-	is_archived = is_found &&
-		ctl_consult_primary(search.connection, &ctl_given_target, options->timeout_seconds);
-	PQfinish(search.connection);
-	if (is_archived || options->allow_data_loss)
-		return true;
-	pg_log_error("a restore %s delete WAL that is not archived yet", is_found ? "would" : "might");
-	if (is_found)
-		pg_log_error_hint("Repair archiving, or raise --timeout.");
-	else
-		pg_log_error_hint("Let a superuser log in to the primary with PGUSER and ~/.pgpass, or stop the servers that cannot be asked.");
-	pg_log_error_hint("To lose that WAL, add --allow-data-loss.");
-	return false;
-}
 
 CtlSearch
 ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity)
@@ -83,22 +62,70 @@ ctl_search_for_restore(const CtlOptions *options, const CtlIdentity *identity)
 	return search;
 }
 
-/* Recovery stops only at a commit after its target, so an idle cluster needs one. */
 bool
 ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
 {
-	const char *segment = NULL;
-
 	ctl_complete_target(primary, target);
-	if (ctl_succeeded(ctl_try_query(primary, "SELECT set_config('synchronous_commit', 'local', true), pg_current_xact_id()",
-									0, NULL, CTL_SLOW_SECONDS)))
-		segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)", 0, NULL, CTL_LONG_SECONDS));
+	return ctl_commit_and_archive(primary, seconds) != NULL;
+}
+
+/* Recovery stops only at a commit after its target, so an idle cluster needs one. */
+const char *
+ctl_commit_and_archive(PGconn *primary, int seconds)
+{
+	if (ctl_succeeded(ctl_try_query(primary, EMPTY_COMMIT, 0, NULL, CTL_SLOW_SECONDS)))
+		return ctl_archive_commits(primary, seconds);
+	pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
+	return NULL;
+}
+
+const char *
+ctl_archive_commits(PGconn *primary, int seconds)
+{
+	const char *segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)",
+												  0, NULL, CTL_LONG_SECONDS));
+
 	if (segment != NULL && await_archiver(primary, segment, seconds))
-		return true;
+		return segment;
 	if (segment == NULL)
 		pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
-	else
+	else if (!ctl_end_requested)
 		pg_log_warning("the primary has not archived its newest commits");
+	return NULL;
+}
+
+bool
+ctl_repository_reaches(const CtlStanza *stanza, PGconn *primary, const char *segment)
+{
+	PGresult   *row = ctl_try_query(primary, READ_HISTORY, 1, &segment, CTL_SLOW_SECONDS);
+	CtlStanzaDatabase database = {.version = PQserverVersion(primary) / 10000};
+	CtlHistory	history = {.timeline = ctl_timeline_of(segment)};
+	const CtlBackup *backup = NULL;
+	CtlWalArchive archive;
+	CtlWalRun	run;
+	int			size;
+
+	if (PQntuples(row) != 1)
+	{
+		pg_log_warning("could not read the primary's timeline history: %s", ctl_reason(primary));
+		return false;
+	}
+	database.system_id = psprintf("%llu", strtoull(PQgetvalue(row, 0, 0), NULL, 10));
+	size = ctl_number_of(PQgetvalue(row, 0, 1));
+	history.text = PQgetvalue(row, 0, 2);
+	for (int i = 0; i < stanza->n_backups; i++)
+		if (ctl_is_same_database(ctl_database_of(stanza, &stanza->backups[i]), &database) &&
+			ctl_backup_is_in_history(&stanza->backups[i], history))
+			backup = &stanza->backups[i];
+	if (backup == NULL)
+		pg_log_warning("the repository has no backup that leads to the primary's data");
+	if (backup == NULL || !ctl_open_wal_archive(&archive, stanza, &database, 0) ||
+		!ctl_follow_wal(&archive, history, size, ctl_segment_number(backup->first_segment, size), &run))
+		return false;
+	if (run.end > ctl_segment_number(segment, size))
+		return true;
+	pg_log_warning("the primary's newest commits cannot be restored, because the archive lacks %s",
+				   ctl_segment_in(history, run.end, size));
 	return false;
 }
 

@@ -48,7 +48,9 @@ ctl_start_supervised(CtlSupervisor *supervisor)
 		pg_log_info("taking over the server in \"%s\", process %d", directory, (int) server->pid);
 		return true;
 	}
-	ctl_detect_restore(directory);
+	if (ctl_exists(directory, "recovery.signal") && ctl_read_target(directory) != NULL &&
+		!pgraft_member_file_exists(supervisor->host.consensus_directory, PGRAFT_FILE_RESTORED))
+		ctl_report_restored(directory);
 	pg_log_info("starting the server in \"%s\"", directory);
 	server->pid = ctl_spawn_member(directory);
 	return server->pid != 0;
