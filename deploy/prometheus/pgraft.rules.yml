@@ -96,7 +96,7 @@ groups:
       - alert: PgraftProblem
         expr: >-
           max by (scope, member, check, code) (pgraft_health_finding{
-          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|failover time|flapping|replication lag",
+          check!~"worker|leader|primary|fence|members|fault tolerance|waiting commits|key-value store|failover time|flapping|replication lag|restore test",
           code!~"members_unknown|certificate|authority|crl|server_certificate|cluster_paused|behind|role_changes|no_wal.*|needs_rejoin|needs_upgrade"})
         for: 1m
         labels: {severity: warning}
@@ -105,6 +105,16 @@ groups:
           description: This alert covers each problem that has no alert of its own.
           action: Run "pgraftctl status", or read the view pgraft_health. Both say how to solve the problem.
           runbook_url: file:///usr/share/doc/pgraft-common/manual/operate/troubleshooting.md#a-health-check-reports-a-problem
+
+      - alert: PgraftRestoreUnproven
+        expr: max by (scope, code) (pgraft_health_finding{check="restore test"})
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The backups of cluster {{ $labels.scope }} are not proven, because of {{ $labels.code }}
+          description: The last restore test has failed, two were skipped, or none has passed for too long.
+          action: Run "pgraftctl status" for the cause. Then run "pgraftctl restore-test" on a standby's machine.
+          runbook_url: file:///usr/share/doc/pgraft-common/manual/operate/troubleshooting.md#a-restore-test-has-failed-or-was-skipped
 
       - alert: PgraftPaused
         expr: max by (scope) (pgraft_health_finding{code="cluster_paused"})

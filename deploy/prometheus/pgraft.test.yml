@@ -32,6 +32,7 @@ tests:
       - {series: 'pgraft_health_finding{scope="stopped", name="a", check="worker", code="cluster_replaced", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="no spare", name="a", check="fault tolerance", code="no_spare_member", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="problem", name="a", check="disk space", code="disk", member="b"}', values: '_x12 1+0x400'}
+      - {series: 'pgraft_health_finding{scope="unproven", name="a", check="restore test", code="restore_test_failed"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="paused", name="a", check="maintenance", code="cluster_paused", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="rewind", name="a", check="own server", code="needs_rejoin", member="b"}', values: '_x12 1+0x400'}
       - {series: 'pgraft_health_finding{scope="lag", name="a", check="failover time", code="slow_failover", member="b"}', values: '_x12 1+0x400'}
@@ -52,6 +53,7 @@ tests:
           - {labels: '{alertname="PgraftMemberStopped", scope="stopped"}', value: 180}
           - {labels: '{alertname="PgraftNoSpareMember", scope="no spare"}', value: 180}
           - {labels: '{alertname="PgraftProblem", scope="problem"}', value: 180}
+          - {labels: '{alertname="PgraftRestoreUnproven", scope="unproven"}', value: 180}
           - {labels: '{alertname="PgraftPaused", scope="paused"}', value: 3720}
           - {labels: '{alertname="PgraftStandbyDoesNotFollow", scope="rewind"}', value: 180}
           - {labels: '{alertname="PgraftStandbyLags", scope="lag"}', value: 420}

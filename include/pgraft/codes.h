@@ -209,6 +209,9 @@
 	X(PGRAFT_CODE_REPOSITORY_DIFFERS, "repository_differs") \
 	X(PGRAFT_CODE_REPOSITORY_UNCLAIMED, "repository_unclaimed") \
 	X(PGRAFT_CODE_REPOSITORY_UNCHECKED, "repository_unchecked") \
+	X(PGRAFT_CODE_RESTORE_TEST_FAILED, "restore_test_failed") \
+	X(PGRAFT_CODE_RESTORE_TEST_SKIPPED, "restore_test_skipped") \
+	X(PGRAFT_CODE_RESTORE_TEST_OVERDUE, "restore_test_overdue") \
 	X(PGRAFT_CODE_PROXY_SILENT, "proxy_silent")
 
 #define PGRAFT_LIST_SYMBOL(symbol, name) symbol,

@@ -95,6 +95,9 @@ typedef struct PgraftHealth
 	int64		replay_ms;		/* that the next primary may need before its
 								 * promotion; -1 = there is no candidate */
 	int64		failover_ms;	/* the same with the failover timeout */
+	int64		proven_at;		/* Unix time of the last restore test that has
+								 * passed; 0 = none */
+	int64		restore_ms;		/* that its restore took */
 } PgraftHealth;
 
 /* ---- engine.c; all results are palloc'd ---- */

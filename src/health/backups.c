@@ -18,14 +18,12 @@
 
 #include "pgraft/backup_keys.h"
 #include "pgraft/repository_policy.h"
-#include "pgraft/state_machine.h"
 
 #include "internal.h"
 
 static void check_repository(HealthContext *context, uint32 member);
 static void check_contents(HealthContext *context);
 static void check_schedule(HealthContext *context);
-static const char *stored(const char *key);
 
 void
 pgraft_check_backups(HealthContext *context)
@@ -47,7 +45,7 @@ check_repository(HealthContext *context, uint32 member)
 		[PGRAFT_REPOSITORY_DIFFERS] = PGRAFT_CODE_REPOSITORY_DIFFERS,
 		[PGRAFT_REPOSITORY_UNCLAIMED] = PGRAFT_CODE_REPOSITORY_UNCLAIMED
 	};
-	char	   *report = pstrdup(stored(psprintf(PGRAFT_REPOSITORY_REPORT_PREFIX "%u", member)));
+	char	   *report = pstrdup(pgraft_health_stored(psprintf(PGRAFT_REPOSITORY_REPORT_PREFIX "%u", member)));
 	int64		checked_at = strtoll(strsep(&report, " "), NULL, 10);
 	const char *word = strsep(&report, " ");
 	int			state = 0;
@@ -71,7 +69,7 @@ check_contents(HealthContext *context)
 	int			unrecoverable;
 	int			filling;
 
-	if (sscanf(stored(PGRAFT_REPOSITORY_CONTENTS_KEY), "%*s %9d %9d", &unrecoverable, &filling) != 2)
+	if (sscanf(pgraft_health_stored(PGRAFT_REPOSITORY_CONTENTS_KEY), "%*s %9d %9d", &unrecoverable, &filling) != 2)
 		return;
 	if (unrecoverable > 0)
 		FIND(context, PGRAFT_CODE_BACKUP_UNRECOVERABLE, 0, NUMBER(unrecoverable));
@@ -83,15 +81,15 @@ check_contents(HealthContext *context)
 static void
 check_schedule(HealthContext *context)
 {
-	int64		max_hours = strtoll(stored(PGRAFT_BACKUP_MAX_AGE_KEY), NULL, 10);
+	int64		max_hours = strtoll(pgraft_health_stored(PGRAFT_BACKUP_MAX_AGE_KEY), NULL, 10);
 	const char *failed;
 	int64		last;
 	int64		hours;
 
 	if (max_hours <= 0)
 		return;
-	failed = stored(PGRAFT_BACKUP_FAILED_KEY);
-	last = strtoll(stored(PGRAFT_BACKUP_LAST_KEY), NULL, 10);
+	failed = pgraft_health_stored(PGRAFT_BACKUP_FAILED_KEY);
+	last = strtoll(pgraft_health_stored(PGRAFT_BACKUP_LAST_KEY), NULL, 10);
 	hours = ((int64) time(NULL) - Max(last, 0)) / SECS_PER_HOUR;
 	if (failed[0] != '\0')
 	{
@@ -102,13 +100,4 @@ check_schedule(HealthContext *context)
 	if (hours >= max_hours)
 		FIND(context, PGRAFT_CODE_BACKUP_OVERDUE, 0, NUMBER(max_hours));
 	context->fine = "No backup has failed or is overdue.";
-}
-
-/* Returns this member's value of a key, or "". */
-static const char *
-stored(const char *key)
-{
-	PgraftKvEntry entry;
-
-	return pgraft_kv_lookup(key, (uint32) strlen(key), &entry) ? entry.value : "";
 }

@@ -68,6 +68,7 @@ static const Check checks[] = {
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
 	{"archive", HA_ONLY, pgraft_check_archive, "No member has a problem with its WAL archive.", NULL},
 	{"backups", HA_ONLY, pgraft_check_backups, NULL, NULL},
+	{"restore test", HA_ONLY, pgraft_check_restore_test, NULL, NULL},
 	{"certificates", BOTH_MODES, pgraft_check_certificates, "No certificate expires within 30 days.", NULL},
 	{"sort order", HA_ONLY, NULL, "All members use the same collation order.", NULL},
 	{"logical slots", HA_ONLY, NULL, "A failover would not lose any logical slots.", NULL},

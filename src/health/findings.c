@@ -24,6 +24,7 @@
 
 #include "pgraft/session_state.h"
 #include "pgraft/slot_copies.h"
+#include "pgraft/state_machine.h"
 
 #include "internal.h"
 
@@ -62,6 +63,14 @@ pgraft_health_problems_of(const HealthContext *context, uint32 member)
 {
 	return member == context->self ? &context->local.problems :
 		pgraft_ha_problems_of(&context->document, member);
+}
+
+const char *
+pgraft_health_stored(const char *key)
+{
+	PgraftKvEntry entry;
+
+	return pgraft_kv_lookup(key, (uint32) strlen(key), &entry) ? entry.value : "";
 }
 
 PgraftFinding *

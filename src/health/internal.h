@@ -19,6 +19,7 @@
  *		settings.c		checks of settings
  *		certificates.c	describes problems with certificates
  *		backups.c		finds failed and overdue backups
+ *		restore_test.c	shows the last proof that a backup can be restored
  *		proxies.c		names proxies, and finds silent ones
  *		config_files.c	finds errors that block a reload
  *
@@ -94,6 +95,9 @@ extern const char *pgraft_health_database(Oid database);
 
 /* Returns the report of a member: the current one of this server, and the last one of another. */
 extern const PgraftProblems *pgraft_health_problems_of(const HealthContext *context, uint32 member);
+
+/* Returns this member's value of a key in the store, or "". */
+extern const char *pgraft_health_stored(const char *key);
 
 /* Adds a finding to the current check, and returns it.  Raises an error for a code without a rule. */
 extern PgraftFinding *pgraft_health_find(HealthContext *context, PgraftCode code, uint32 member,
@@ -217,6 +221,11 @@ extern void pgraft_check_site_lag(HealthContext *context);
  * report.
  */
 extern void pgraft_check_backups(HealthContext *context);
+
+/* ---- restore_test.c ---- */
+
+/* Checks the outcomes of restore tests.  There is no row unless one has run or is expected. */
+extern void pgraft_check_restore_test(HealthContext *context);
 
 /* ---- proxies.c ---- */
 

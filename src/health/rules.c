@@ -627,6 +627,24 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Run \"pgraftctl repository check\" on that member.  Check its clock, and "
 		"\"systemctl status pgraft-repository-check.timer\".",
 	},
+	{.code = PGRAFT_CODE_RESTORE_TEST_FAILED, .check = "restore test", .severity = PGRAFT_WARNING,
+		.meaning = "The last restore test could not restore a backup, or has found damaged data in it.",
+		.detail = "The last restore test has failed $1.  $2",
+		.hint = "Its output has the cause; with \"apply\", run \"journalctl -u pgraft-restore-test\" on that machine.  "
+		"Fix it, take a full backup, and run \"pgraftctl restore-test\" on a standby's machine.",
+	},
+	{.code = PGRAFT_CODE_RESTORE_TEST_SKIPPED, .check = "restore test", .severity = PGRAFT_WARNING,
+		.meaning = "Two restore tests in a row were skipped or given up, for example for lack of room.",
+		.detail = "$1 restore tests in a row were skipped, the last one $2.  $3",
+		.hint = "Run \"pgraftctl restore-test\" on a standby's machine.  With \"--directory\" it uses another disk, and "
+		"with \"--host\" too it runs on another machine.",
+	},
+	{.code = PGRAFT_CODE_RESTORE_TEST_OVERDUE, .check = "restore test", .severity = PGRAFT_WARNING,
+		.meaning = "No scheduled restore test has passed within the maximum age.",
+		.detail = "No restore test has passed in the last $1 days.  $2",
+		.hint = "Run \"pgraftctl restore-test\" on a standby's machine, and check the schedule; with \"apply\", run "
+		"\"systemctl list-timers 'pgraft-*'\".",
+	},
 	{.code = PGRAFT_CODE_PROXY_SILENT, .check = "proxies", .severity = PGRAFT_WARNING,
 		.meaning = "A proxy has not called this member for five seconds.",
 		.detail = "Proxy \"$1\" has been silent for $2.",

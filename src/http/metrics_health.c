@@ -18,6 +18,7 @@
 
 static void append_findings(StringInfo text, const PgraftHttpView *view, const PgraftHealthRow *row);
 static void append_own_problems(StringInfo text, const PgraftHttpView *view);
+static void append_proof(StringInfo text, const PgraftHealth *health);
 static void append_archive_age(StringInfo text);
 
 void
@@ -43,6 +44,7 @@ pgraft_http_append_health_metrics(StringInfo text, const PgraftHttpView *view)
 		append_own_problems(text, view);
 		append_archive_age(text);
 	}
+	append_proof(text, health);
 	if (health->replay_ms < 0)
 		return;
 	pgraft_metric_head(text, "pgraft_failover_estimate_seconds", "gauge",
@@ -89,6 +91,18 @@ append_own_problems(StringInfo text, const PgraftHttpView *view)
 	foreach(cell, pgraft_read_problems((uint32) pgraft_node_id, &view->local.problems))
 		pgraft_metric_sample(text, "pgraft_problem", "kind",
 							 pgraft_code_name(((PgraftFinding *) lfirst(cell))->rule->code), 1);
+}
+
+static void
+append_proof(StringInfo text, const PgraftHealth *health)
+{
+	if (health->proven_at == 0)
+		return;
+	pgraft_metric_gauge(text, "pgraft_restore_test_timestamp_seconds",
+						"Unix time of the last restore test that has passed.", health->proven_at);
+	pgraft_metric_head(text, "pgraft_restore_test_seconds", "gauge",
+					   "How long that test took to restore the backup and replay the archive.");
+	pgraft_metric_seconds(text, "pgraft_restore_test_seconds", NULL, NULL, health->restore_ms * 1000);
 }
 
 static void

@@ -107,6 +107,7 @@ sub scrape
 	my %found;
 
 	$cluster->query(2, 'SELECT pgraft_maintain_node(3, true)');
+	$cluster->query(2, q{SELECT pgraft_kv_put('pgraft/backup/test/passed', '1900000000 2500 20300317-040000F pg_amcheck')});
 	set_site(2, 'east');
 	set_site(3, 'west');
 
