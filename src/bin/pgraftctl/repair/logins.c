@@ -49,7 +49,7 @@ ctl_renew_login(const char *data_directory)
 	return done;
 }
 
-/* Creates the missing roles of members, and updates their passwords.  Returns false after an error message. */
+/* Creates members' missing roles, and updates their passwords.  Returns false after an error message. */
 static bool
 restore_verifiers(PGconn *primary)
 {

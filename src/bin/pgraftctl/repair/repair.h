@@ -491,7 +491,7 @@ extern bool ctl_save_data(const char *data_directory, const char *copy);
 
 /* ---- logins.c ---- */
 
-/* Lets the restored primary's role log in again.  Returns false if that must be retried. */
+/* Lets all members log in to this restored primary.  Returns false if that must be retried. */
 extern bool ctl_renew_login(const char *data_directory);
 
 /* ---- pitr.c ---- */
