@@ -76,6 +76,7 @@ _PG_init(void)
 	pgraft_ha_define_member_state();
 	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
+	pgraft_define_member_verifiers();
 	pgraft_define_removal_settings();
 	pgraft_define_switchover_settings();
 	pgraft_define_pooled_sessions();

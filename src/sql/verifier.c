@@ -37,7 +37,6 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
-#include "pgraft/state_machine.h"
 
 #define TRUSTED "pgraft.trusted_proxy"
 
@@ -67,7 +66,6 @@ pgraft_define_verifier_lookup(void)
 							 false,
 							 PGC_SUSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							 NULL, NULL, NULL);
-	pgraft_define_member_verifiers();
 }
 
 static const char *
