@@ -409,12 +409,6 @@ extern bool ctl_read_own_history(const char *data_directory, uint32 timeline, co
 /* Returns where a history's own timeline begins, or 0. */
 extern uint64 ctl_last_fork(const char *text);
 
-/* Returns why the parent of a history's timeline has ended, or NULL if the text does not say. */
-extern const char *ctl_last_reason(const char *text);
-
-/* Returns whether that is a recovery target. */
-extern bool ctl_ends_at_target(const char *text);
-
 /* Returns the timeline that has the WAL at this position. */
 extern uint32 ctl_timeline_at(CtlHistory history, uint64 lsn);
 

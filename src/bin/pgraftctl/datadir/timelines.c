@@ -18,8 +18,6 @@
 
 #include "datadir/datadir.h"
 
-#define NO_TARGET "no recovery target specified"
-
 static void next_timeline(CtlHistory *rest, uint32 *timeline, uint64 *end);
 
 bool
@@ -37,34 +35,6 @@ ctl_last_fork(const char *text)
 	while (pgraft_next_switch(&text, &parent, &fork))
 		continue;
 	return fork;
-}
-
-/* Each older timeline has a line with its number, where it ended, and why. */
-const char *
-ctl_last_reason(const char *text)
-{
-	char	   *rest = pg_strdup(text);
-	const char *reason = NULL;
-	const char *line;
-
-	while ((line = strsep(&rest, "\n")) != NULL)
-	{
-		const char *end = strchr(line, '\t');
-		const char *why = end != NULL ? strchr(end + 1, '\t') : NULL;
-
-		if (why != NULL)
-			reason = why + 1;
-	}
-	return reason;
-}
-
-bool
-ctl_ends_at_target(const char *text)
-{
-	const char *reason = ctl_last_reason(text);
-
-	/* the file of a skipped timeline has the parent 0 */
-	return ctl_number_of(text) != 0 && reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 }
 
 /* Takes the oldest timeline from a history.  The newest one has no end. */

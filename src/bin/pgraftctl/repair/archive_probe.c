@@ -217,7 +217,7 @@ ctl_find_abandoned_timelines(const char *data_directory)
 	for (uint32 next = in_use + 1, last = in_use + MAX_TIMELINES;
 		 next <= last && (history = fetch_history(&archive, next))[0] != '\0'; next++)
 	{
-		if (ctl_ends_at_target(history) ||
+		if (pgraft_ends_at_target(history) ||
 			(ctl_number_of(history) != 0 && continues_after(&archive, in_use, ctl_last_fork(history))))
 			list = list == NULL ? psprintf("%u", in_use) : psprintf("%s or %u", list, in_use);
 		if (ctl_number_of(history) != 0)

@@ -17,6 +17,7 @@
 #include "pgraftctl.h"
 
 #include "pgraft/state_file.h"
+#include "pgraft/wal_text.h"
 
 #include "conf/conf.h"
 #include "repair/repair.h"
@@ -29,7 +30,7 @@ ctl_was_restored(const char *data_directory, uint32 timeline)
 	PgraftError error;
 	char	   *history = pgraft_read_state_file(psprintf("%s/pg_wal/%08X.history", data_directory, timeline), &error);
 	bool		restored = history != NULL &&
-		(ctl_last_reason(history) != NULL ? ctl_ends_at_target(history) : error.code != PGRAFT_OK);
+		(pgraft_last_switch_reason(history) != NULL ? pgraft_ends_at_target(history) : error.code != PGRAFT_OK);
 
 	pg_free(history);
 	return restored && !ctl_is_catching_up(data_directory);

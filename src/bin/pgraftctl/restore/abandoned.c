@@ -69,7 +69,7 @@ static bool
 check_fork(PGconn *connection, const char *data_directory, uint32 timeline, const char *line,
 		   bool allows_loss)
 {
-	const char *reason = ctl_ends_at_target(line) ? ctl_last_reason(line) : "";
+	const char *reason = pgraft_ends_at_target(line) ? pgraft_last_switch_reason(line) : "";
 	const char *left_out = strncmp(reason, "before ", strlen("before ")) == 0 ? reason + strlen("before ") : "";
 	const char *parameters[] = {
 		psprintf("%u", timeline), ctl_read_setting(data_directory, "recovery_target_time"),
@@ -83,7 +83,7 @@ check_fork(PGconn *connection, const char *data_directory, uint32 timeline, cons
 
 	if (!has_answered && !allows_loss)
 		return ctl_fail("could not check the timeline of the restored data, so retry the command: %s", ctl_reason(connection));
-	if (is_right || (wanted == NULL && !ctl_ends_at_target(line)))
+	if (is_right || (wanted == NULL && !pgraft_ends_at_target(line)))
 		return true;
 	if (wanted == NULL)
 	{

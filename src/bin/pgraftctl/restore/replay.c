@@ -17,6 +17,8 @@
 
 #include <unistd.h>
 
+#include "pgraft/wal_text.h"
+
 #include "cluster/cluster.h"
 #include "cluster/release.h"
 #include "dump/dump.h"
@@ -240,9 +242,9 @@ check_repetition(CtlReplay *replay)
 		return false;
 
 	/* the reason has the time or the position of the stop */
-	reason = ctl_last_reason(history);
+	reason = pgraft_last_switch_reason(history);
 	if (!replay->replaces_source || replay->allows_loss || reason == NULL ||
-		strstr(replay->recovery.later_restores, psprintf("\t%s\n", reason)) == NULL)
+		strstr(replay->recovery.later_restores, psprintf("\t%.*s\n", (int) strcspn(reason, "\n"), reason)) == NULL)
 		return true;
 	replay->is_refused = true;
 	pg_log_error("the cluster was already restored to this point, and has run since");

@@ -49,7 +49,7 @@ ctl_find_later_restores(CtlRecovery *recovery)
 
 		if (history.text == NULL)
 			return false;
-		if (ctl_ends_at_target(history.text))
+		if (pgraft_ends_at_target(history.text))
 			note_restore(recovery, history);
 	}
 	return true;
@@ -125,7 +125,7 @@ inspect_fork(const CtlRecovery *recovery, const char *text, bool *abandons)
 	uint64		fork = ctl_last_fork(text);
 	CtlWalRun	run;
 
-	*abandons = ctl_ends_at_target(text);
+	*abandons = pgraft_ends_at_target(text);
 	if (*abandons || in_use.segment_size == 0)
 		return true;
 	in_use.history = (CtlHistory) {recovery->timeline, ""};
