@@ -85,6 +85,7 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_FORCE, force, epoch_kind, EPOCH_KIND),
 	FIELD(PGRAFT_HA_FORCE, force, saved_member, U32),
 	FIELD(PGRAFT_HA_FORCE, force, unwritten_since, I64),
+	FIELD(PGRAFT_HA_FORCE, force, token, U64),
 	FIELD(PGRAFT_HA_FIRST_WRITE, first_write, is_idle, FLAG),
 	FIELD(PGRAFT_HA_FIRST_WRITE, first_write, changes, U64),
 	FIELD(PGRAFT_HA_DRAINED, drained, wal, WAL),
@@ -146,7 +147,10 @@ static const Field fields[] = {
 	FIELD(PGRAFT_HA_AWAIT, await, lsn, U64),
 	FIELD(PGRAFT_HA_AWAIT, await, changes, U64),
 	FIELD(PGRAFT_HA_REPLACEMENT, replacement, name, SHORT_TEXT),
-	FIELD(PGRAFT_HA_REPLACEMENT, replacement, role, INT)
+	FIELD(PGRAFT_HA_REPLACEMENT, replacement, role, INT),
+	FIELD(PGRAFT_HA_ORDER_RESTORE, order_restore, token, U64),
+	FIELD(PGRAFT_HA_ORDER_RESTORE, order_restore, previous, U64),
+	FIELD(PGRAFT_HA_CANCEL_RESTORE, cancel_restore, token, U64)
 };
 
 static int	find_kind(const char *name);
@@ -256,6 +260,9 @@ fill_defaults(PgraftHaCommand *command)
 			break;
 		case PGRAFT_HA_TASK_TURN:
 			command->as.task_turn.serial = document.repair_serial;
+			break;
+		case PGRAFT_HA_ORDER_RESTORE:
+			command->as.order_restore.previous = document.order.token;
 			break;
 		case PGRAFT_HA_GO_BACK:
 			command->as.go_back.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;

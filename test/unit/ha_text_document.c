@@ -131,6 +131,11 @@ list_items(const PgraftHaDocument *document, Items *items)
 		add_text(items, "forced choice", "%u", document->force_target);
 	if (document->upgraded_lsn != 0)
 		add_text(items, "way back", "from %llu", (unsigned long long) document->upgraded_lsn);
+	if (document->order.state != PGRAFT_ORDER_NONE)
+		add_text(items, "order", "%llu of %u %s", (unsigned long long) document->order.token,
+				 document->order.member,
+				 document->order.state == PGRAFT_ORDER_STANDS ? "stands" :
+				 document->order.state == PGRAFT_ORDER_CANCELLED ? "is cancelled" : "is carried out");
 	if (document->source[0] != '\0')
 		add_text(items, "source", "%s", document->source);
 	if (document->relay != 0)

@@ -130,17 +130,72 @@ awaits_first_write(int version)
 	(void) plain(PGRAFT_HA_FORCE, 1);
 	(void) report(1, 1, 100);
 	(void) promoted(1, 3, 100, 22);
-	return pgraft_ha_awaits_first_write(&document, 0);
+	return pgraft_ha_awaits_first_write(&document);
 }
 
 static bool
-ignores_unused_primary(int version)
+refuses_late_restore(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_FORCE, 2);
+	command.as.force.unwritten_since = 1;
+	return apply(command) == PGRAFT_HA_REFUSED;
+}
+
+static bool
+has_no_record_of_writes(int version)
+{
+	return !awaits_first_write(version);
+}
+
+static bool
+forgets_writes_at_rise(int version)
+{
+	begin_at(8, 3);
+	pgraft_ha_document_set_format_version(&document, version);
+	return document.writes.epoch == 0;
+}
+
+static PgraftHaResult
+order_restore(uint32 member, uint64 token)
+{
+	PgraftHaCommand command = make(PGRAFT_HA_ORDER_RESTORE, member);
+
+	command.as.order_restore.token = token;
+	return apply(command);
+}
+
+static bool
+takes_order(int version)
 {
 	begin_at(version, 3);
-	(void) plain(PGRAFT_HA_FORCE, 2);
-	(void) report(2, 1, 100);
-	(void) promoted(2, 3, 100, 22);
-	return pgraft_ha_writes_since(&document, 1, 1) == PGRAFT_WRITES_NONE;
+	return order_restore(2, 7) == PGRAFT_HA_DONE;
+}
+
+static bool
+stores_order(int version)
+{
+	static unsigned char bytes[PGRAFT_HA_DOCUMENT_MAX];
+	static PgraftHaDocument decoded;
+
+	begin_at(9, 3);
+	(void) order_restore(2, 7);
+	document.format_version = version;
+	return pgraft_ha_document_decode(&decoded, bytes, pgraft_ha_document_encode(&document, bytes)) &&
+		memcmp(&decoded.order, &document.order, sizeof(document.order)) == 0;
+}
+
+static bool
+restore_needs_order(int version)
+{
+	PgraftHaCommand command;
+
+	begin_at(version, 3);
+	command = make(PGRAFT_HA_FORCE, 2);
+	pgraft_set_forced_kind(&command.as.force, PGRAFT_EPOCH_RESTORE, "");
+	return apply(command) == PGRAFT_HA_REFUSED;
 }
 
 static bool
@@ -211,8 +266,13 @@ static const struct
 	{8, records_first_writes, "the first primary counts as written to"},
 	{8, assumes_writes_at_rise, "the primary counts as written to when the cluster rises"},
 	{8, awaits_first_write, "a new primary announces its first write"},
-	{8, ignores_unused_primary, "a primary that has announced no write does not count as written to"},
+	{8, refuses_late_restore, "a write refuses an unconfirmed restore"},
 	{8, demands_fitness_check, "a new primary checks its fitness"},
+	{9, has_no_record_of_writes, "a new primary announces no write"},
+	{9, forgets_writes_at_rise, "the record of writes ends when the cluster rises"},
+	{9, takes_order, "a restore can be ordered"},
+	{9, stores_order, "a snapshot has the order"},
+	{9, restore_needs_order, "a restore needs an order"},
 	{9, checks_sort_order, "members check their sort order"},
 	{9, has_floor_in_flushed_wal, "the primary's flushed WAL reaches the floor"},
 	{9, lone_primary_suffices, "the report of a primary that is alone in its sync set suffices"},
@@ -227,8 +287,9 @@ rises_convert_only_once(void)
 	(void) plain(PGRAFT_HA_FORCE, 2);
 	(void) report(2, 1, 100);
 	(void) promoted(2, 3, 100, 22);
+	pgraft_ha_document_set_format_version(&document, 8);
+	is_u64(document.writes.epoch, 1, "setting version 8 again keeps the record of writes");
 	pgraft_ha_document_set_format_version(&document, 9);
-	is_u64(document.writes.epoch, 1, "the rise from 8 to 9 keeps the record of writes");
 	(void) plain(PGRAFT_HA_FORGET, 1);
 	pgraft_ha_document_set_format_version(&document, 9);
 	is_u64(pgraft_ha_known_member(&document, 3)->takeover_rank, 3, "setting version 9 again keeps the ranks");
@@ -244,7 +305,8 @@ format_8_keeps_forced_kind(PgraftEpochKind kind, const char *version, const char
 	unsigned char bytes[PGRAFT_HA_COMMAND_MAX];
 	PgraftHaCommand command;
 
-	for (int applied_at = 8; applied_at <= 9; applied_at++)
+	/* in format 9, a restore needs the token of an order */
+	for (int applied_at = 8; applied_at <= (kind == PGRAFT_EPOCH_RESTORE ? 8 : 9); applied_at++)
 	{
 		begin_at(applied_at, 3);
 		command = make(PGRAFT_HA_FORCE, 2);

@@ -193,10 +193,8 @@ static const Sample samples[] = {
 	{repair_request, "rewind epoch 12 timeline 34\n", 0},
 	{repair_request, "reclone epoch 12 timeline 34\n", 0},
 	{repair_request, "begun\n", 0},
-	{restore_request, "pgraft-restored 1 alone timeline 0\nkept 0\n", 0},
-	{restore_request, "pgraft-restored 1 always timeline 34\nkept 12\n", 0},
-	{restore_request, "pgraft-restored 1 alone timeline 34\nkept 0\nbegan 1900000000123456\n", 0},
-	{restore_request, "pgraft-restored 1 check timeline 34\nkept 0\n", 0},
+	{restore_request, "pgraft-restored 1 pending timeline 0\nkept 0\ntoken 1\n", 0},
+	{restore_request, "pgraft-restored 1 ready timeline 34\nkept 12\ntoken 9223372036854775807\n", 0},
 	{restore_request, "pgraft-restored 1 upgrade timeline 34\nlsn 98765432100 standbys 1\nkept 12\n", 0},
 	{restore_request, "pgraft-restored 1 back timeline 34\n", 0},
 	{restore_request, "pgraft-restored 1 discard timeline 34\n", 0},
@@ -251,9 +249,23 @@ has_begun(const char *text)
 	return pgraft_repair_has_begun(&request);
 }
 
+/* Returns whether a request of release 1.6 protects its data, and can neither get an order nor use one. */
+static bool
+is_inert(const char *text)
+{
+	PgraftRestoreRequest request;
+
+	(void) pgraft_parse_restore_request(text, &request);
+	return request.kind == PGRAFT_RESTORE_PENDING && request.token == 0 && request.timeline == 34;
+}
+
 static void
 test_meanings(void)
 {
+	ok(is_inert("pgraft-restored 1 alone timeline 34\nkept 0\nbegan 1900000000123456\n") &&
+	   is_inert("pgraft-restored 1 always timeline 34\nkept 12\n") &&
+	   is_inert("pgraft-restored 1 check timeline 34\nkept 0\n"),
+	   "the restore requests of release 1.6 are inert");
 	ok(!has_begun(NULL), "without the file no repair has begun");
 	ok(!has_begun("rewind epoch 2 timeline 1\n") && !has_begun("reclone epoch 2 timeline 1\n") &&
 	   !has_begun("rewind ep"), "a request is no begun repair");
