@@ -390,9 +390,18 @@ extern void order_at(World *world, Server *server, int kind, uint32 member);
 
 /* ---- ha_sim_restore.c ---- */
 
-/* Runs pgraft_restore_step(), and removes a request that it cancels. */
-extern PgraftRestoreAction decide_on_request(World *world, Server *server, PgraftHaCommand *command);
+typedef PgraftRestoreAction (*RestoreStep) (const PgraftRestoreInput *input, PgraftHaCommand *command);
+
+/* Runs pgraft_order_step() or pgraft_restore_step(), and removes the request if that says so. */
+extern PgraftRestoreAction decide_on_request(World *world, Server *server, RestoreStep step,
+											 PgraftHaCommand *command);
 extern void run_restore(World *world);
+
+/* ---- ha_sim_restore_checks.c ---- */
+
+/* Checks a command that has changed the document during PLAN_RESTORE, and notes which loss it allows. */
+extern void check_restore_command(World *world, const PgraftHaDocument *before,
+								  const PgraftHaCommand *command);
 
 /* ---- ha_sim_upgrade.c ---- */
 

@@ -180,7 +180,6 @@ observe_primary(World *world, Server *server)
 	server->worker.input.server.promoted_tag = input->wal.tag;
 	input->wal.timeline = branch->timeline;
 	input->primary.fork_lsn = branch->fork_lsn;
-	input->primary.last_commit_at = (int64) world->committed_at * 1000;
 	input->primary.inserted_lsn = input->primary.flushed_lsn = server->data.wal.lsn;
 	input->primary.is_stopping = server->postgres.is_stopping;
 	input->primary.others_are_majority = server->worker.actions.others_are_majority;
@@ -347,7 +346,9 @@ serve(World *world, Server *server)
 	if (observed->promoted_epoch != server->worker.document.epoch)
 		observed->acknowledged_lsn = server->data.wal.lsn;
 	observed->promoted_epoch = server->worker.document.epoch;
-	server->data.request.kind = PGRAFT_RESTORE_NONE;
+	if (!server->executor.has_served)
+		server->data.request.kind = PGRAFT_RESTORE_NONE;
+	server->executor.has_served = true;
 	(void) finish_promotion(world, server);
 	watch_sync(world, server);
 	if (watch_relays(world, server, &command))
@@ -499,15 +500,27 @@ run_policy(World *world, Server *server)
 	executor->next_turn = server->clock + (raft_time) action.next_turn;
 }
 
+static void
+watch_order(World *world, Server *server)
+{
+	PgraftHaCommand command;
+	PgraftRestoreAction action = decide_on_request(world, server, pgraft_order_step, &command);
+
+	if (pgraft_restore_proposes(action))
+		propose(world, server, &command);
+}
+
 /* Returns true if a request of pgraftctl takes this turn. */
 static bool
 serve_request(World *world, Server *server)
 {
 	PgraftHaCommand command;
-	PgraftRestoreAction action = decide_on_request(world, server, &command);
+	PgraftRestoreAction action = decide_on_request(world, server, pgraft_restore_step, &command);
 
 	if (pgraft_restore_proposes(action))
 		propose(world, server, &command);
+	if (action == PGRAFT_RESTORE_WAIT && !server->data.is_restoring)
+		server->executor.input.role = PGRAFT_HA_ROLE_SEALED;
 	return server->data.is_restoring || action == PGRAFT_RESTORE_WAIT || pgraft_restore_proposes(action);
 }
 
@@ -547,6 +560,7 @@ run_executor(World *world, Server *server)
 		if (raft_config_find(raft_get_config(server->worker.raft), server->id) != NULL &&
 			pgraft_role_announce(&executor->policy, &executor->input, &server->settings, &command))
 			propose(world, server, &command);
+		watch_order(world, server);
 		if (executor->input.in_recovery && serve_request(world, server))
 			return;
 	}

@@ -50,7 +50,8 @@ register_command(World *world, const PgraftHaCommand *command)
 		return world->n_commands;
 	}
 	copy.format_version = world->document.format_version;
-	copy.time = (int64) world->now * 1000;
+	if (copy.time != PGRAFT_WRITES_FOREVER)
+		copy.time = (int64) world->now * 1000;
 	if (command->kind == 0)
 		commands[number] = *command;
 	else if (!pgraft_ha_command_decode(&commands[number], bytes, pgraft_ha_command_encode(&copy, bytes)))

@@ -97,6 +97,9 @@ spoil_fields(World *world, const PgraftHaDocument *document, PgraftHaCommand *co
 			else
 				command->as.repair_turn.awaits = command->as.repair_turn.awaits == 0;
 			break;
+		case PGRAFT_HA_ORDER_RESTORE:
+			command->as.order_restore.token = 0;
+			break;
 		case PGRAFT_HA_GO_BACK:
 			if (one_in(world, 2))
 				command->as.go_back.lsn = document->upgraded_lsn - 1;

@@ -417,11 +417,11 @@ write_wal(World *world, Server *primary)
 	if (commits)
 	{
 		/* as in src/hooks/precommit.c */
-		commits = !postgres->holds_clients &&
-			!pgraft_ha_awaits_first_write(&primary->worker.document, postgres->announced_at);
+		commits = !postgres->holds_clients && !pgraft_ha_awaits_first_write(&primary->worker.document);
 		if (!commits && !postgres->holds_clients)
 			primary->executor.next_turn = primary->clock;
-		postgres->wants_to_write = true;
+		postgres->wants_to_write |= !commits;
+		commits &= pgraft_ha_restoring_member(&primary->worker.document) == 0;
 	}
 	if (commits)
 		postgres->last_commit = data->wal.lsn += world->commit_bytes;
@@ -461,6 +461,10 @@ answer_commits(World *world, Server *primary)
 	if (newest <= postgres->last_answered || newest < postgres->first_commit)
 		return;
 	postgres->last_answered = newest;
+
+	/* as in src/hooks/restore_order.c, the order has overtaken these commits */
+	if (pgraft_ha_restoring_member(&primary->worker.document) != 0)
+		return;
 	primary->data.acknowledged = (PgraftHaPosition) {primary->data.wal_state.epoch, newest};
 	observed->acknowledged_lsn = Max(observed->acknowledged_lsn, newest);
 	if (world->plan == PLAN_TAKEOVER)

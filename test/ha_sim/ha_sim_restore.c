@@ -1,222 +1,359 @@
 /*-------------------------------------------------------------------------
  *
  * ha_sim_restore.c
- *	  Hosts the restore policy, and runs PLAN_RESTORE: one member is restored to a point in time.
+ *	  Hosts the restore policy, and runs PLAN_RESTORE: operators restore the cluster to a point in time.
+ *
+ * Up to MAX_EVENTS events hit the first command.  In the end an operator does only what health would advise:
+ * cancel the order of a lost machine, and give members with restored data that of the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
  *-------------------------------------------------------------------------
  */
-#include "ha_sim.h"
+#include "ha_sim_restore.h"
 
-#define ANNOUNCE_MS 1500		/* until a working primary announces a commit */
+#define MAX_EVENTS 4
+#define EVENTS_MS 25000			/* none begins later */
+#define LOST_MS 40000			/* until a lost machine returns */
+#define PROCEDURE_MS 300000
+
+typedef void (*Event) (World *world);
 
 static struct
 {
-	Server	   *server;			/* NULL = the restore has not begun */
-	PgraftRestoreKind kind;
-	raft_time	recovered_at;
-	raft_time	others_stop_at; /* 0 = they are not stopped again */
-	raft_time	started_at;		/* of its server */
-	raft_time	protected_from; /* later commits need an order that is valid */
-	bool		must_succeed;
-	Wal			wal;			/* at its end */
-	uint64		epoch;			/* before the restore */
-	uint32		saved;			/* the member whose data must be saved */
-}			restore;
+	Server	   *server;			/* of the latest command */
+	int			events;			/* that are still to come */
+	raft_time	next_event;
+	raft_time	quiet_since;	/* no command has run since then */
+	bool		must_succeed;	/* the first command, unless it is disturbed */
+	Server	   *lost;			/* its machine; NULL = none */
+	int			promotions;		/* that are still to come */
+	raft_time	cancels_at;		/* 0 = no operator is about to */
+}			plan;
 
-static int64
-unix_time(raft_time time)
-{
-	return (int64) time * 1000 + 1;
-}
+/* ----------------------------------------------------------------
+ * The policy
+ * ----------------------------------------------------------------
+ */
 
 PgraftRestoreAction
-decide_on_request(World *world, Server *server, PgraftHaCommand *command)
+decide_on_request(World *world, Server *server, RestoreStep step, PgraftHaCommand *command)
 {
 	const PgraftRoleInput *role = &server->executor.input;
 	PgraftRestoreInput input = {.document = role->document, .request = server->data.request, .version = "18"};
-	struct raft_status status;
 	PgraftRestoreAction action;
 
-	raft_status(server->worker.raft, &status);
 	input.id = server->id;
 	input.system_identifier = role->system_identifier;
 	input.wal.epoch = role->wal.epoch;
 	input.wal.timeline = timeline_of(world, server);
 	input.wal.lsn = server->data.wal.lsn;
 	input.is_restoring = server->data.is_restoring;
-	input.is_current = status.applied_index >= status.last_index;
-	input.started_at = unix_time(restore.started_at);
-	action = pgraft_restore_step(&input, command);
-	if (pgraft_restore_cancels(action))
+	input.is_commanded = world->plan == PLAN_RESTORE && world->in_procedure && command_at(server) != NULL;
+	action = step(&input, command);
+	if (pgraft_restore_removes(action))
 	{
-		trace(world, "server %u cancels its request: %d", server->id, action);
+		trace(world, "server %u removes its request: %d", server->id, action);
 		server->data.request.kind = PGRAFT_RESTORE_NONE;
 	}
 	return action;
 }
 
-/* Orders the restore, as "pgraftctl restore" does.  It waits for the server if that is down. */
-static void
-order_restore(World *world)
-{
-	PgraftRestoreRequest *request = &restore.server->data.request;
+/* ----------------------------------------------------------------
+ * Events
+ * ----------------------------------------------------------------
+ */
 
-	request->kind = PGRAFT_RESTORE_ALWAYS;
-	request->began_at = is_down(world, restore.server) ? 0 : unix_time(world->now);
-	restore.must_succeed = true;
-	world->refuses_loss = false;
+/* Restores the member with "pgraftctl restore", with another tool, or with that tool and then the command. */
+static void
+restore_member(World *world, Server *server)
+{
+	bool		has_target = one_in(world, 2);
+
+	if (server == plan.lost || command_at(server) != NULL)
+		return;
+	plan.server = server;
+	if (!has_target && server->supervisor.stage == REPAIR_NONE &&
+		(!server->data.is_restored || one_in(world, 4)))
+		restore_backup(world, server);
+	if (has_target || !one_in(world, 6))
+		begin_restore(world, server, has_target);
+}
+
+static void
+interrupt_command(World *world)
+{
+	if (command_at(plan.server) != NULL)
+		withdraw_restore(world, command_at(plan.server));
+}
+
+static void
+kill_command(World *world)
+{
+	if (command_at(plan.server) == NULL)
+		return;
+	kill_restore(world, command_at(plan.server));
+	statistics[STAT_KILLED_RESTORES]++;
+}
+
+static void
+cut_power(World *world)
+{
+	kill_command(world);
+	if (plan.server != plan.lost)
+		begin_fault(world, plan.server, FAULT_CRASH, draw(world, 500, 15000));
+}
+
+static void
+lose_machine(World *world)
+{
+	if (plan.lost != NULL)
+		return;
+	kill_command(world);
+	plan.lost = plan.server;
+	begin_fault(world, plan.lost, FAULT_CRASH, LOST_MS);
+	plan.cancels_at = world->now + draw(world, TICK_MS, SETTLE_MS);
+}
+
+static void
+cancel_elsewhere(World *world)
+{
+	cancel_restore(world, draw_server(world));
+}
+
+static void
+repeat_restore(World *world)
+{
+	kill_command(world);
+	restore_member(world, plan.server);
+}
+
+static void
+restore_another(World *world)
+{
+	Server	   *server = draw_server(world);
+
+	if (is_data_member(server))
+		restore_member(world, server);
+}
+
+/* The command's machine stands still, so an operator gives it up and restores another member. */
+static void
+replace_command(World *world)
+{
+	if (!runs(world, plan.server))
+		return;
+	begin_fault(world, plan.server, FAULT_PAUSE, draw(world, 3000, 20000));
+	plan.cancels_at = world->now + TICK_MS;
+}
+
+/* The cluster has about as many promotions as the margin allows, and the member learns of them late. */
+static void
+use_margin(World *world)
+{
+	plan.promotions = (int) draw(world, PGRAFT_RESTORE_MARGIN - 1, PGRAFT_RESTORE_MARGIN + 2);
+	if (!is_down(world, plan.server))
+		begin_fault(world, plan.server, FAULT_WORKER, draw(world, 4000, 15000));
+}
+
+static const Event events[] = {
+	interrupt_command, kill_command, cut_power, lose_machine, cancel_elsewhere, repeat_restore,
+	restore_another, replace_command, use_margin
+};
+
+/* Proposes an earlier order, cancellation or FORCE again.  It may have been lost the first time. */
+static void
+repeat_proposal(World *world)
+{
+	Server	   *server = draw_server(world);
+	uint32		chosen = 0;
+	uint64		n = 0;
+
+	for (uint32 number = 1; number <= world->n_commands; number++)
+	{
+		const PgraftHaCommand *command = command_of(number);
+
+		if ((command->kind == PGRAFT_HA_ORDER_RESTORE || command->kind == PGRAFT_HA_CANCEL_RESTORE ||
+			 command->kind == PGRAFT_HA_FORCE) && one_in(world, ++n))
+			chosen = number;
+	}
+	if (chosen != 0 && runs(world, server) && server->worker.input.loaded)
+		(void) send_command(world, server, chosen);
+}
+
+/* Cancels the order from another member until that works.  Then another member may be restored. */
+static void
+give_up_member(World *world)
+{
+	if (world->document.order.state == PGRAFT_ORDER_STANDS && world->document.order.member == plan.server->id)
+	{
+		cancel_elsewhere(world);
+		plan.cancels_at = world->now + 500;
+		return;
+	}
+	plan.cancels_at = 0;
+	if (one_in(world, 2))
+		restore_another(world);
+}
+
+static void
+run_events(World *world)
+{
+	const Server *primary = serving_primary(world);
+
+	if (plan.events > 0 && world->now >= plan.next_event && world->now < world->warm_at + EVENTS_MS)
+	{
+		size_t		event = draw(world, 0, lengthof(events) - 1);
+
+		trace(world, "event %zu of the restore", event);
+		events[event] (world);
+		plan.events--;
+		plan.next_event = world->now + draw(world, 0, one_in(world, 2) ? 500 : 6000);
+		world->is_disturbed = true;
+	}
+	if (plan.cancels_at != 0 && world->now >= plan.cancels_at)
+		give_up_member(world);
+	if (plan.promotions > 0 && primary != NULL && world->now % 400 == 0)
+	{
+		order(world, PGRAFT_HA_BEGIN_EPOCH, 0);
+		plan.promotions--;
+	}
+	if (one_in(world, 100))
+		repeat_proposal(world);
+}
+
+/* ----------------------------------------------------------------
+ * The plan
+ * ----------------------------------------------------------------
+ */
+
+/* Sometimes the other members are down at first, or the cluster is still in a rolling upgrade. */
+static void
+begin_plan(World *world)
+{
+	Server	   *primary = server_of(world, world->document.primary);
+	Server	   *server = one_in(world, 3) ? primary : draw_standby(world);
+	bool		is_alone = one_in(world, 4);
+
+	memset(&plan, 0, sizeof(plan));
+	reset_restores(world);
+	reset_restore_checks();
+	begin_procedure(world);
+	world->heal_at = world->now + PROCEDURE_MS;
+	world->end_at = world->heal_at + SETTLE_MS;
+	plan.events = one_in(world, 5) ? 0 : (int) draw(world, 1, MAX_EVENTS);
+	plan.next_event = world->now + draw(world, 0, one_in(world, 3) ? 200 : 6000);
+	plan.must_succeed = world->document.format_version >= PGRAFT_SINCE_RESTORE_ORDERS;
+	foreach_server(other, world)
+	{
+		if (is_alone && other != server && other->membership == MEMBER)
+			begin_fault(world, other, FAULT_CRASH, draw(world, 1000, 12000));
+	}
+	world->is_disturbed = is_alone && server == primary;
+	restore_member(world, server);
+}
+
+static void
+end_rolling_upgrade(World *world)
+{
+	PgraftHaCommand rise = {.format_version = PGRAFT_MAX_FORMAT_VERSION};
+	Server	   *leader = find_leader(world);
+
+	if (world->document.format_version < rise.format_version && leader != NULL && one_in(world, 50))
+		(void) send_command(world, leader, register_command(world, &rise));
+}
+
+/* Returns the member with its own data and the most acknowledged commits, or else one with restored data. */
+static Server *
+best_member(World *world)
+{
+	Server	   *best = NULL;
+	uint64		most = 0;
+
+	foreach_server(server, world)
+	{
+		uint64		has = server->data.overwritten ? 1 :
+			1 + common_wal(world, server->data.wal, world->acknowledged);
+
+		if (is_data_member(server) && has > most)
+		{
+			best = server;
+			most = has;
+		}
+	}
+	return best;
 }
 
 /*
- * Begins a restore that nobody has ordered.  The other members stop, or only a firewall makes it seem so.  In
- * that case a primary that fails at once may not have announced its last commits.
+ * Runs "pgraftctl rejoin --force" on the members that have kept restored data.  If those were needed for a
+ * failover, an operator forces one first.  Returns true when nothing is left to do.
  */
-static void
-begin_unconfirmed(World *world)
+static bool
+clean_up(World *world)
 {
-	bool		is_firewalled = one_in(world, 3);
+	const Server *primary = serving_primary(world);
+	bool		is_done = primary != NULL;
 
-	foreach_server(other, world)
+	if (primary == NULL && world->now % 4000 == 0 && world->now > plan.quiet_since + 4 * SETTLE_MS)
 	{
-		if (other != restore.server && other->membership == MEMBER && !is_firewalled)
-			begin_fault(world, other, FAULT_CRASH, draw(world, 1000, 6000));
+		if (best_member(world)->data.overwritten)
+			begin_restore(world, best_member(world), true);
+		else
+			order(world, PGRAFT_HA_FORCE, best_member(world)->id);
 	}
-	restore.server->data.request.began_at = unix_time(world->now);
-	restore.protected_from = world->now + (is_firewalled ? ANNOUNCE_MS + world->longest_election : 0);
-	restore.others_stop_at = one_in(world, 2) ? world->now + draw(world, 5000, 15000) : 0;
-	restore.saved = restore.server->id == 1 ? 2 : 1;
-	world->clients_are_idle = one_in(world, 2);
-	restore.must_succeed = world->clients_are_idle && !is_firewalled;
+	foreach_server(server, world)
+	{
+		if (primary == NULL || !server->data.is_restored || server == primary)
+			continue;
+		trace(world, "operator: rejoin of %u", server->id);
+		begin_fault(world, server, FAULT_CRASH, 500);
+		copy_data(world, server, &primary->data);
+		is_done = false;
+	}
+	return is_done;
 }
 
-/* Replaces a member's data by a backup. */
-static void
-begin_restore(World *world)
+/* Returns whether a command, a recovery or an order has not ended, or a member is away. */
+static bool
+is_busy(World *world)
 {
-	Server	   *server = draw_standby(world);
-	Data	   *data;
+	bool		busy = world->document.order.state == PGRAFT_ORDER_STANDS || plan.cancels_at != 0 ||
+		(plan.events > 0 && world->now < world->warm_at + EVENTS_MS);
 
-	memset(&restore, 0, sizeof(restore));
-	restore.kind = one_in(world, 2) ? PGRAFT_RESTORE_ALONE :
-		(PgraftRestoreKind) draw(world, PGRAFT_RESTORE_ALWAYS, PGRAFT_RESTORE_CHECK);
-	if (restore.kind != PGRAFT_RESTORE_CHECK && one_in(world, 2))
-		server = server_of(world, world->document.primary);
-	restore.server = server;
-	restore.epoch = world->document.epoch;
-	restore.recovered_at = world->now + draw(world, 1000, one_in(world, 2) ? 5000 : 30000);
-	trace(world, "operator: restore of %u, kind %d", server->id, restore.kind);
-	begin_fault(world, server, FAULT_CRASH, 500);
-	data = &server->data;
-	data->needed_lsn = data->wal.lsn =
-		draw(world, world->branches[data->wal.branch].fork_lsn + 1, data->wal.lsn - 1);
-	data->is_restoring = data->overwritten = data->is_restored = true;
-	data->request = (PgraftRestoreRequest) {.kind = restore.kind};
-	begin_procedure(world);
-	if (restore.kind == PGRAFT_RESTORE_ALONE)
-		begin_unconfirmed(world);
-	else if (restore.kind == PGRAFT_RESTORE_ALWAYS)
-		order_restore(world);
-}
-
-/* Notes whether the request may discard commits now.  An order that its epoch has used does not expire. */
-static void
-watch_request(World *world)
-{
-	PgraftRestoreRequest *request = &restore.server->data.request;
-	bool		has_expired;
-
-	if (is_down(world, restore.server))
-		restore.started_at = world->now;
-	else if (request->kind == PGRAFT_RESTORE_ALWAYS && request->began_at == 0)
-		request->began_at = unix_time(restore.started_at);
-	has_expired = request->kind == PGRAFT_RESTORE_ALWAYS && request->began_at != 0 &&
-		unix_time(restore.started_at) > request->began_at;
-	if (has_expired)
-	{
-		restore.must_succeed = false;
-		restore.protected_from = (raft_time) (request->began_at / 1000) +
-			ANNOUNCE_MS + world->longest_election;
-	}
-	if (request->kind == PGRAFT_RESTORE_ALONE ||
-		(has_expired && world->document.force_target != restore.server->id))
-		world->refuses_loss = world->committed_at > restore.protected_from;
-	if (restore.others_stop_at == 0 || world->now < restore.others_stop_at)
-		return;
-	restore.others_stop_at = 0;
-	foreach_server(other, world)
-	{
-		if (other != restore.server && other->membership == MEMBER && !is_down(world, other))
-			begin_fault(world, other, FAULT_CRASH, draw(world, 1000, 6000));
-	}
-}
-
-/* Ends the recovery.  Sometimes the operator then abandons the restore, and the server starts much later. */
-static void
-end_recovery(World *world)
-{
-	Server	   *server = restore.server;
-
-	promote_server(world, server);
-	server->data.is_restoring = false;
-	server->data.request.timeline = timeline_of(world, server);
-	restore.wal = server->data.wal;
-	if (restore.kind != PGRAFT_RESTORE_CHECK && one_in(world, 3))
-		begin_fault(world, server, FAULT_CRASH, draw(world, 1000, 20000));
-}
-
-/* Checks the cluster once the request has ended and there is a primary. */
-static void
-end_restore(World *world, const Server *primary)
-{
-	if (contains_wal(world, primary->data.wal, restore.wal))
-	{
-		statistics[STAT_RESTORES]++;
-		if (restore.saved != 0 &&
-			pgraft_ha_epoch_of_loss(&world->document, restore.epoch, restore.saved) == 0)
-			world->violation = "safety: a restore does not save the member with later WAL";
-	}
-	else if (restore.must_succeed)
-		world->violation = "truth: the cluster continues without the restored data";
-	end_procedure(world);
+	foreach_server(server, world)
+		busy |= command_at(server) != NULL || server->data.is_restoring ||
+		(server == plan.lost && is_down(world, server));
+	return busy;
 }
 
 void
 run_restore(World *world)
 {
-	const Server *primary = serving_primary(world);
-	PgraftRestoreRequest *request;
-	bool		has_succeeded;
+	Server	   *primary;
 
 	if (world->now == world->warm_at)
-		begin_restore(world);
+		begin_plan(world);
 	if (!world->in_procedure)
 		return;
-	watch_request(world);
-	if (restore.server->data.is_restoring)
+	primary = serving_primary(world);
+	if (primary != NULL)
+		primary->data.is_restored = false;
+	if (plan.lost != NULL && !is_down(world, plan.lost))
+		plan.lost = NULL;
+	end_rolling_upgrade(world);
+	run_restore_commands(world);
+	check_restore_progress(world);
+	if (is_busy(world))
+		plan.quiet_since = world->now;
+	if (world->now < plan.quiet_since + SETTLE_MS)
 	{
-		if (world->now >= restore.recovered_at)
-			end_recovery(world);
-		return;
+		run_events(world);
+		disturb_procedure(world, plan.server, STAT_FAULTS_IN_RESTORES);
 	}
-	disturb_procedure(world, restore.server, STAT_FAULTS_IN_RESTORES);
-	request = &restore.server->data.request;
-	has_succeeded = contains_wal(world, wal_of_primary(world), restore.wal);
-	world->refuses_loss |= has_succeeded;
-	if (request->kind == PGRAFT_RESTORE_CHECK && world->now >= restore.recovered_at + SETTLE_MS)
+	else if (world->now > world->faults_changed + SETTLE_MS / 2 && clean_up(world))
 	{
-		order_restore(world);
-		request->kept = restore.saved = restore.server->id == 1 ? 2 : 1;
+		if (plan.must_succeed && n_restores > 0 && !restores[0].has_succeeded && !world->is_disturbed)
+			world->violation = "progress: an undisturbed restore fails";
+		end_procedure(world);
 	}
-	else if (request->kind == PGRAFT_RESTORE_NONE && !has_succeeded &&
-			 request->timeline != timeline_of(world, restore.server))
-	{
-		trace(world, "operator: restore again, because the promotion was not recorded");
-		order_restore(world);
-		request->timeline = timeline_of(world, restore.server);
-		restore.saved = request->kept;
-	}
-	else if (request->kind == PGRAFT_RESTORE_NONE && primary != NULL)
-		end_restore(world, primary);
 }

@@ -277,6 +277,8 @@ check_command(World *world, const PgraftHaCommand *command)
 		check_timeline(world, &before, command->as.promoted.timeline);
 	if (command->kind == PGRAFT_HA_LOSS)
 		check_exact_loss(world, &before, &command->as.loss);
+	if (world->plan == PLAN_RESTORE && world->now >= world->warm_at)
+		check_restore_command(world, &before, command);
 	record_position(world, command);
 	if (document->phase != before.phase || document->epoch != before.epoch)
 		world->phase_since = world->now;
@@ -464,6 +466,8 @@ check_commit(World *world, const Server *primary, uint64 lsn)
 
 	statistics[STAT_COMMITS]++;
 	check_copies(world, primary, commit);
+	if (primary->worker.document.order.state == PGRAFT_ORDER_STANDS)
+		world->violation = "safety: a primary acknowledges a commit although it knows of an order";
 	if (epoch < world->void_below)
 		return;
 	if (epoch < world->chosen_epoch && !contains_wal(world, world->chosen, commit))

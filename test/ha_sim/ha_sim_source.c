@@ -68,7 +68,7 @@ fail_over(World *world, int successor)
 	PgraftHaFork fork = {.timeline = (uint32) world->n_branches + 1, .lsn = host->data.wal.lsn};
 
 	*branch = (Branch) {host->data.wal.branch, fork.lsn, fork.timeline,
-						pgraft_ha_tag_of_fork(&fork), false, false};
+						pgraft_ha_tag_of_fork(&fork), false, false, false};
 	trace(world, "host %d of the source is promoted at %lu, timeline %u", successor, fork.lsn, fork.timeline);
 	host->data.wal = (Wal) {world->n_branches++, fork.lsn + 1};
 	host->postgres.in_recovery = false;

@@ -53,15 +53,12 @@ watch_upgrade(World *world, Server *server, PgraftHaCommand *command)
 		world->now < upgrade.locked_until;
 	input.serves = promoted_epoch(server) == input.document->epoch && has_lease(world, server);
 	input.wants_to_write = postgres->wants_to_write;
-	input.announced_at = postgres->announced_at;
 	actions = pgraft_upgrade_step(&server->executor.upgrade, &input);
-	if (actions.proposes_first_write && !actions.first_write.is_idle && postgres->announced_at == 0)
-		postgres->announced_at = (int64) world->now * 1000;
 	postgres->holds_clients = actions.holds_clients;
 	postgres->wants_to_write &= !actions.proposes_first_write;
 	*command = (PgraftHaCommand) {.kind = PGRAFT_HA_FIRST_WRITE, .member = server->id};
 	command->epoch = input.document->epoch;
-	command->as.first_write = actions.first_write;
+	command->time = PGRAFT_WRITES_FOREVER;
 	if (world->plan == PLAN_UPGRADE && actions.removes_kit && input.system_identifier != SYSTEM_IDENTIFIER &&
 		database_of(world, upgrade.kept) == SYSTEM_IDENTIFIER)
 		world->violation = "calm: the kit is removed while a member has the old data";

@@ -128,6 +128,8 @@ typedef enum Statistic
 	STAT_DEAD_REPAIRERS,
 	STAT_REFUSED_REPAIRS,
 	STAT_RESTORES,
+	STAT_CANCELLED_RESTORES,
+	STAT_KILLED_RESTORES,
 	STAT_ROLLBACKS,
 	STAT_REFUSED_ROLLBACKS,
 	STAT_FAILED_UPGRADES,
@@ -265,6 +267,7 @@ typedef struct Branch
 	uint32		timeline;		/* two branches can have one number */
 	uint64		tag;
 	bool		is_upgraded;	/* it has the database of pg_upgrade */
+	bool		is_restored;	/* a recovery to a target has begun it */
 	bool		is_ghost;		/* no promotion: its parent's primary has
 								 * resumed from a memory snapshot */
 } Branch;
@@ -344,8 +347,7 @@ typedef struct Postgres
 	raft_time	missed_at;
 	raft_time	alone_at;
 	bool		holds_clients;	/* for an upgrade */
-	bool		wants_to_write; /* a commit has begun since FIRST_WRITE */
-	int64		announced_at;	/* its first FIRST_WRITE */
+	bool		wants_to_write; /* a commit waits for FIRST_WRITE */
 
 	/* in a switchover */
 	raft_time	checkpoint_at;
@@ -369,6 +371,7 @@ typedef struct Executor
 								 * has nothing more */
 	raft_time	next_turn;
 	uint64		seen_changes;
+	bool		has_served;		/* as the primary */
 
 	/* it waits for the first of these commands */
 	uint32		proposals[MAX_PROPOSALS];
