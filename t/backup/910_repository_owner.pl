@@ -71,11 +71,27 @@ subtest 'a member sees something else' => sub {
 	system_or_bail('chmod', '700', "$directory/local/backup/main");
 	unlink("$directory/local/archive/main/$major-1/pgraft.owner") or die "could not remove the owner file: $!";
 	like(repository($primary, 'verify'), qr/^1 .*another backup repository/, 'nothing is written to a stanza that was left below the mount');
+	like(repository($primary, 'check'), qr/^1 .*another backup repository/, 'such a stanza gets no owner file');
+	$cluster->query($standby, 'SELECT pg_reload_conf()');
+	$cluster->eventually_is($primary, "SELECT count(*) FROM pgraft_health_findings() WHERE code = 'archiver_unusable' AND node_id = $standby",
+		1, 'a standby that sees it could not archive');
 	mount('shared');
+	repository($primary, 'check');
 
 	$cluster->query($primary, "SELECT pgraft_kv_put('pgraft/backup/repository/$standby', '1 ok')");
 	is(finding($primary), 'repository_unchecked', 'an old report does not count as good');
 	is(finding($standby), 'ok', 'the next check ends the finding');
+};
+
+subtest 'a lifecycle rule deletes the owner file' => sub {
+	my $owner = repository_owner();
+
+	unlink($owner_file) or die "could not remove the owner file: $!";
+	ok(archives($primary), 'the archiver continues');
+	is(repository_owner(), $owner, 'it has written the same file again');
+	unlink($owner_file) or die "could not remove the owner file: $!";
+	is(finding($primary), 'ok', 'the check of an idle primary does so, too');
+	is(repository_owner(), $owner, 'it has written the same file');
 };
 
 subtest 'a copy of the cluster' => sub {
@@ -142,6 +158,11 @@ sub repository
 
 	local @ENV{qw(PGBACKREST_PG1_PATH PGBACKREST_PG1_PORT)} = ($data{$id}, $port{$id});
 	return join(' ', pgraftctl('repository', @arguments, '-D', $data{$id}));
+}
+
+sub repository_owner
+{
+	return (run_command([ qw(pgbackrest repo-get --stanza=main), "archive/main/$major-1/pgraft.owner" ]))[0];
 }
 
 # Returns the command for a backup that does not wait for its WAL, as if the archive had files of those names.

@@ -71,15 +71,20 @@ lacks_archived_wal(const CtlRepositoryCheck *check)
 void
 ctl_report_repository(PGconn *connection, const CtlRepositoryCheck *check, const char *data_directory)
 {
+	PgraftRepositoryState state = ctl_judge_repository(check);
 	const char *parameters[] = {
 		check->key,
-		psprintf(INT64_FORMAT " %s %s %s", (int64) time(NULL), pgraft_repository_states[ctl_judge_repository(check)],
+		psprintf(INT64_FORMAT " %s %s %s", (int64) time(NULL), pgraft_repository_states[state],
 				 ctl_repository_field(check->stanza.owner, "id"), check->stanza.archive_end)
 	};
 
 	if (check->user.location[0] == '\0')
 		return;
 	ctl_exit_unless(ctl_guard_archiver(data_directory, check->user.use));
+	if (state == PGRAFT_REPOSITORY_OK || state == PGRAFT_REPOSITORY_UNCLAIMED ||
+		state == PGRAFT_REPOSITORY_FOREIGN)
+		ctl_exit_unless(ctl_remember_owner(data_directory,
+										   state != PGRAFT_REPOSITORY_FOREIGN ? check->stanza.owner : ""));
 	PQclear(ctl_query(connection, "SELECT pgraft_kv_put($1, $2)", 2, parameters, CTL_OR_EXIT));
 }
 
@@ -102,6 +107,11 @@ ctl_verify_repository(const char *data_directory)
 			(void) ctl_write_owner_file(NULL, stanza.owner);
 		return CTL_OK;
 	}
+
+	if (state == PGRAFT_REPOSITORY_DIFFERS && ctl_restore_owner_file(data_directory, NULL))
+		return CTL_OK;
+	if (state == PGRAFT_REPOSITORY_FOREIGN)
+		(void) ctl_remember_owner(data_directory, "");
 
 	/* with these options, pgBackRest has work to do during an outage */
 	if (state != PGRAFT_REPOSITORY_FOREIGN &&

@@ -206,6 +206,10 @@ check_member(PGconn *connection, enum pg_log_level level_of_doubt)
 	/* this check runs every minute, and the next test only in a week */
 	(void) ctl_clear_abandoned_test(directory);
 	check.stanza = ctl_read_stanza(NULL);
+	if (is_primary && check.user.use == PGRAFT_USE_OWNER && check.stanza.error == NULL &&
+		check.stanza.owner[0] == '\0' &&
+		ctl_restore_owner_file(directory, ctl_segment_in(wal.history, wal.archived_until, wal.segment_size)))
+		check.stanza = ctl_read_stanza(NULL);
 	state = ctl_judge_repository(&check);
 	if (state == PGRAFT_REPOSITORY_OK)
 		printf("The backup repository belongs to this cluster.\n");

@@ -21,6 +21,7 @@
 #include "datadir/datadir.h"
 #include "repository/repository.h"
 
+static bool write_guard(const char *data_directory, PgraftRepositoryUse use, const char *owner);
 static PgraftRepositoryUse use_in(const char *text);
 static char *guard_file(const char *data_directory);
 
@@ -77,8 +78,30 @@ ctl_expect_repository_reports(PGconn *connection)
 bool
 ctl_guard_archiver(const char *data_directory, PgraftRepositoryUse use)
 {
+	return write_guard(data_directory, use, use == PGRAFT_USE_OWNER ? ctl_guarded_owner(data_directory) : "");
+}
+
+bool
+ctl_remember_owner(const char *data_directory, const char *owner)
+{
+	return access(guard_file(data_directory), F_OK) != 0 ||
+		ctl_guarded_use(ctl_consensus_directory(data_directory)) != PGRAFT_USE_OWNER ||
+		write_guard(data_directory, PGRAFT_USE_OWNER, owner);
+}
+
+const char *
+ctl_guarded_owner(const char *data_directory)
+{
+	static const char *const own[] = {"use", NULL};
+
+	return ctl_conf_remove(ctl_read_or_empty(guard_file(data_directory)), own);
+}
+
+static bool
+write_guard(const char *data_directory, PgraftRepositoryUse use, const char *owner)
+{
 	const char *path = guard_file(data_directory);
-	const char *text = ctl_conf_entry("use", uses[use]);
+	const char *text = psprintf("%s%s", ctl_conf_entry("use", uses[use]), owner);
 
 	return strcmp(ctl_read_or_empty(path), text) == 0 || ctl_write_file(path, text, 0600);
 }

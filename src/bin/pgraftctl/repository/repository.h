@@ -404,11 +404,25 @@ extern void ctl_expect_repository_reports(PGconn *connection);
 /* Makes the member's archiver verify the owner.  Returns false after an error message. */
 extern bool ctl_guard_archiver(const char *data_directory, PgraftRepositoryUse use);
 
-/* Ends that.  Returns false after an error message. */
+/* Keeps a copy of the owner file with that, or with "" drops it.  Returns false after an error message. */
+extern bool ctl_remember_owner(const char *data_directory, const char *owner);
+
+/* Returns that copy, or "". */
+extern const char *ctl_guarded_owner(const char *data_directory);
+
+/* Ends the verification.  Returns false after an error message. */
 extern bool ctl_unguard_archiver(const char *data_directory);
 
 /* Returns the use that ctl_guard_archiver() has recorded, or else PGRAFT_USE_LEGACY. */
 extern PgraftRepositoryUse ctl_guarded_use(const char *consensus_directory);
+
+/* ---- lost_owner.c ---- */
+
+/*
+ * Writes the member's copy of a missing owner file, if the stanza is certainly the cluster's, and returns
+ * whether it has.  `next_segment` is the first one that the primary has not archived, or NULL if unknown.
+ */
+extern bool ctl_restore_owner_file(const char *data_directory, const char *next_segment);
 
 /* ---- setup.c ---- */
 
