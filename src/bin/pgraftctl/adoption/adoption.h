@@ -34,6 +34,9 @@ extern CtlSurvey ctl_survey_server(PGconn *connection);
 
 /* ---- survey_backups.c ---- */
 
+/* Returns the stanza of an archive_command that does the same as that of "apply", or else NULL. */
+extern const char *ctl_stanza_of_command(const char *command);
+
 /* Fills in the survey's fields about backups, for a server with this archive_command. */
 extern void ctl_survey_backups(CtlSurvey *survey, const char *command);
 

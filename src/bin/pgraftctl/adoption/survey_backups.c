@@ -22,7 +22,6 @@
 /* Without a retention, pgBackRest keeps all backups. */
 #define KEEPS_ALL "9999"
 
-static const char *read_stanza_name(const char *command);
 static void read_options(CtlSurvey *survey, const char *path);
 
 void
@@ -30,7 +29,7 @@ ctl_survey_backups(CtlSurvey *survey, const char *command)
 {
 	if (command[0] == '\0')
 		return;
-	survey->stanza = read_stanza_name(command);
+	survey->stanza = ctl_stanza_of_command(command);
 	survey->has_other_archive = survey->stanza == NULL;
 	if (survey->has_other_archive)
 		return;
@@ -45,9 +44,8 @@ ctl_survey_backups(CtlSurvey *survey, const char *command)
 	survey->n_obstacles++;
 }
 
-/* Returns the stanza of a command that does the same as that of "apply", or else NULL. */
-static const char *
-read_stanza_name(const char *command)
+const char *
+ctl_stanza_of_command(const char *command)
 {
 	char	   *rest = pg_strdup(command);
 	const char *program = strsep(&rest, " ");
@@ -72,6 +70,7 @@ read_stanza_name(const char *command)
 static void
 read_options(CtlSurvey *survey, const char *path)
 {
+	CtlSettings of_all = {0};
 	CtlSettings of_stanza = {0};
 	CtlSettings *options = NULL;
 	CtlConfLine line = {0};
@@ -80,11 +79,12 @@ read_options(CtlSurvey *survey, const char *path)
 	while (ctl_conf_next(text, &line))
 	{
 		const char *entry = ctl_trim(line.start, line.end - line.start);
+		int			before = options != NULL ? options->n : 0;
 
 		if (entry[0] == '\0' || entry[0] == '#' || strncmp(entry, "pg1-", strlen("pg1-")) == 0)
 			continue;
 		if (entry[0] == '[')
-			options = strcmp(entry, "[global]") == 0 ? &survey->backup_options :
+			options = strcmp(entry, "[global]") == 0 ? &of_all :
 				strcmp(entry, psprintf("[%s]", survey->stanza)) == 0 ? &of_stanza : NULL;
 		else if (options == NULL || strncmp(entry, "pg", strlen("pg")) == 0 || ctl_read_backup_options(entry, options) != 0)
 		{
@@ -92,7 +92,15 @@ read_options(CtlSurvey *survey, const char *path)
 			pg_log_error_hint("Move it, with its section's heading, to a file in \"" CTL_BACKUP_INCLUDES "\" on all machines.");
 			survey->n_obstacles++;
 		}
+		else if (options->n == before)
+		{
+			pg_log_error("line %d of \"%s\" repeats an option, but a cluster file has only one value for each", line.number, path);
+			pg_log_error_hint("Move all lines of that option, with their section's heading, to a file in \"" CTL_BACKUP_INCLUDES "\" on all machines.");
+			survey->n_obstacles++;
+		}
 	}
+	for (int i = 0; i < of_all.n; i++)
+		ctl_put_setting(&survey->backup_options, of_all.names[i], of_all.values[i]);
 	for (int i = 0; i < of_stanza.n; i++)
 		ctl_put_setting(&survey->backup_options, of_stanza.names[i], of_stanza.values[i]);
 }
