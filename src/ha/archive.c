@@ -41,58 +41,14 @@
 
 #include "executor_internal.h"
 
-#define STATUS_DIRECTORY XLOGDIR "/archive_status"
 #define POSSIBLY_ARCHIVED_DIRECTORY "pgraft.doubts"
 
-static bool is_segment_file(const char *name, const char *suffix, XLogSegNo *segment);
 static void mark_others_archived(XLogSegNo first);
 static int	mark_segments(XLogSegNo first, XLogSegNo end, char *first_missing);
 static void mark_histories(XLogRecPtr from);
 static bool mark_ready(const char *name);
 static void take_over_possibly_archived(void);
 static void wake_archiver(void);
-
-/* ----------------------------------------------------------------
- * Progress of the archive
- * ----------------------------------------------------------------
- */
-
-XLogRecPtr
-pgraft_ha_archived_until(void)
-{
-	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
-
-	if (!XLogArchivingActive() || XLogArchivingAlways())
-		return flushed;
-	return pgraft_ha_first_unarchived(flushed / wal_segment_size) * wal_segment_size;
-}
-
-uint64
-pgraft_ha_first_unarchived(uint64 open)
-{
-	DIR		   *directory = AllocateDir(STATUS_DIRECTORY);
-	struct dirent *entry;
-	XLogSegNo	first = open;
-	XLogSegNo	segment;
-
-	while ((entry = ReadDirExtended(directory, STATUS_DIRECTORY, LOG)) != NULL)
-		if (is_segment_file(entry->d_name, ".ready", &segment))
-			first = Min(first, segment);
-	FreeDir(directory);
-	return first;
-}
-
-/* Returns whether `name` is a segment's name followed by `suffix`, and sets *segment if so. */
-static bool
-is_segment_file(const char *name, const char *suffix, XLogSegNo *segment)
-{
-	TimeLineID	timeline;
-
-	if (strspn(name, "0123456789ABCDEF") != XLOG_FNAME_LEN || strcmp(name + XLOG_FNAME_LEN, suffix) != 0)
-		return false;
-	XLogFromFileName(name, &timeline, segment, wal_segment_size);
-	return true;
-}
 
 /* ----------------------------------------------------------------
  * After a promotion
@@ -163,7 +119,7 @@ mark_others_archived(XLogSegNo first)
 		TimeLineID	timeline;
 		XLogSegNo	segment;
 
-		if (!is_segment_file(entry->d_name, "", &segment))
+		if (!IsXLogFileName(entry->d_name))
 			continue;
 		XLogFromFileName(entry->d_name, &timeline, &segment, wal_segment_size);
 		if (segment < first ||

@@ -24,9 +24,11 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
 #include "postmaster/bgwriter.h"
 #include "replication/walreceiver.h"
+#include "storage/fd.h"
 #include "utils/memutils.h"
 
 #include "pgraft/ha_problems.h"
@@ -36,6 +38,7 @@
 
 #include "executor_internal.h"
 
+#define STATUS_DIRECTORY XLOGDIR "/archive_status"
 #define OVERDUE_MS 60000
 #define SWITCH_DELAY_MS 2000	/* lets PostgreSQL act on archive_timeout
 								 * first */
@@ -49,6 +52,7 @@ typedef struct Batch
 } Batch;
 
 static void keep_last_report(const PgraftHaDocument *document, PgraftProblems *problems);
+static XLogSegNo first_unarchived(XLogSegNo open);
 static XLogRecPtr end_of_wal(void);
 static void measure(XLogSegNo first, XLogSegNo open, int64 now);
 static void add_batch(XLogSegNo end, int64 committed_at, int64 completed_at);
@@ -78,7 +82,7 @@ pgraft_ha_find_archive_backlog(const PgraftHaDocument *document, PgraftProblems 
 		return;
 	}
 	end = end_of_wal();
-	first = pgraft_ha_first_unarchived(end / wal_segment_size);
+	first = first_unarchived(end / wal_segment_size);
 	measure(first, end / wal_segment_size, now);
 	oldest = backlog != NIL ? linitial(backlog) : NULL;
 	age = oldest != NULL ? now - oldest->committed_at : has_open_commit ? now - open_commit_at : 0;
@@ -114,7 +118,7 @@ pgraft_ha_begin_archive_age(const PgraftHaDocument *document)
 		last = pgraft_ha_problems_of(document, document->old_primary);
 	committed_at = now - (int64) last->values[PGRAFT_CODE_ARCHIVE_AGE] * 1000;
 	open_segment = end_of_wal() / wal_segment_size;
-	if (pgraft_ha_first_unarchived(open_segment) < open_segment)
+	if (first_unarchived(open_segment) < open_segment)
 		add_batch(open_segment, committed_at,
 				  last->has[PGRAFT_CODE_UNARCHIVED] ? Max(committed_at, now - OVERDUE_MS) : now);
 	else if (last->has[PGRAFT_CODE_ARCHIVE_DELAYED] && !RecoveryInProgress())
@@ -138,6 +142,39 @@ keep_last_report(const PgraftHaDocument *document, PgraftProblems *problems)
 	for (size_t i = 0; i < lengthof(codes); i++)
 		if (last->has[codes[i]])
 			pgraft_add_problem(problems, codes[i], last->values[codes[i]]);
+}
+
+XLogRecPtr
+pgraft_ha_archived_until(void)
+{
+	XLogRecPtr	flushed = GetFlushRecPtr(NULL);
+
+	if (!XLogArchivingActive() || XLogArchivingAlways())
+		return flushed;
+	return first_unarchived(flushed / wal_segment_size) * wal_segment_size;
+}
+
+/* Returns the first segment that waits for this server's archiver, or `open` if there is no earlier one. */
+static XLogSegNo
+first_unarchived(XLogSegNo open)
+{
+	DIR		   *directory = AllocateDir(STATUS_DIRECTORY);
+	struct dirent *entry;
+	XLogSegNo	first = open;
+
+	while ((entry = ReadDirExtended(directory, STATUS_DIRECTORY, LOG)) != NULL)
+	{
+		TimeLineID	timeline;
+		XLogSegNo	segment;
+
+		if (strspn(entry->d_name, "0123456789ABCDEF") != XLOG_FNAME_LEN ||
+			strcmp(entry->d_name + XLOG_FNAME_LEN, ".ready") != 0)
+			continue;
+		XLogFromFileName(entry->d_name, &timeline, &segment, wal_segment_size);
+		first = Min(first, segment);
+	}
+	FreeDir(directory);
+	return first;
 }
 
 static XLogRecPtr

@@ -431,15 +431,6 @@ extern void pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document);
 extern void pgraft_ha_find_slot_problems(const PgraftHaDocument *document, PgraftProblems *problems);
 
 /* ---- archive.c, on the primary ---- */
-/*
- * Returns the position up to which all WAL is archived.  Without an archive, or with
- * archive_mode = always, returns the flush position.
- */
-extern XLogRecPtr pgraft_ha_archived_until(void);
-
-/* Returns the first segment that waits for this server's archiver, or `open` if there is no earlier one. */
-extern uint64 pgraft_ha_first_unarchived(uint64 open);
-
 /* Completes a WAL segment to test the archive with, or for an overdue commit.  Called in each turn. */
 extern void pgraft_ha_serve_archiver(void);
 
@@ -450,6 +441,12 @@ extern void pgraft_ha_serve_archiver(void);
 extern void pgraft_ha_take_over_archive(PgraftHaDocument *document);
 
 /* ---- archive_age.c ---- */
+/*
+ * Returns the position up to which all WAL is archived.  Without an archive, or with
+ * archive_mode = always, returns the flush position.
+ */
+extern XLogRecPtr pgraft_ha_archived_until(void);
+
 /* Begins to measure, once the segments that this server must archive are marked.  Later calls do nothing. */
 extern void pgraft_ha_begin_archive_age(const PgraftHaDocument *document);
 
