@@ -3,8 +3,8 @@
  * lost_owner.c
  *	  Writes the owner file again after something has deleted it, such as a lifecycle rule of the bucket.
  *
- * A stanza without that file may also be a stale copy below a missing mount, or the stanza of a cluster that has
- * replaced ours.  Its WAL tells them apart: only ours ends where the backlog of this server begins.
+ * A stanza without that file may also be a stale copy below a missing mount, or the stanza of a cluster that
+ * has replaced ours.  Its WAL tells them apart: only ours ends where the backlog of this server begins.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -50,7 +50,7 @@ ctl_restore_owner_file(const char *data_directory, const char *next_segment)
 	return true;
 }
 
-/* Returns whether the stanza has this server's database, and its newest segment is in or right before a range. */
+/* Returns whether the stanza has our database, and its newest segment is in or right before a range. */
 static bool
 continues_archive(const char *data_directory, const CtlStanza *stanza, const char *first, const char *last)
 {
