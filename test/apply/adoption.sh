@@ -105,6 +105,9 @@ adoption() {
 	for finding in '^\+settings.work_mem' '^\+hba = .host crm' 'backup.stanza = .legacy' 'role "shop" has a password' server-ca.crt; do
 		said 1 "$finding"
 	done
+	as_root 1 "printf '%s\n' exclude=a exclude=b >>/etc/pgbackrest.conf"
+	refused 1 --adopt 'repeats an option'
+	as_root 1 'sed -i /^exclude/d /etc/pgbackrest.conf'
 	refused 1 --create 'use --adopt'
 	refused 2 --adopt 'database is empty'
 	refused 2 --check 'lacks the directory "/mnt/absent/fast"'
@@ -164,6 +167,11 @@ adoption() {
 	bundle 'sed -i "s/5MB/6MB/; /host crm/d" shop.conf'
 	apply_all
 	everywhere 'SHOW work_mem' 6MB
+	on 2 "psql -c \"ALTER SYSTEM SET archive_command = 'true'\" -c \"ALTER SYSTEM SET work_mem = '7MB'\""
+	refused 2 --check 'would not archive.*archive_command'
+	said 2 '^pending +setting work_mem: .*ALTER SYSTEM RESET work_mem'
+	on 2 "psql -c 'ALTER SYSTEM RESET archive_command' -c 'ALTER SYSTEM RESET work_mem'"
+	apply 2
 	everywhere "SELECT count(*) FROM pg_hba_file_rules WHERE user_name = '{crm}'" 0
 
 	on 2 "mkdir -m 700 old old.fast; pgbackrest --stanza=legacy --set=$old_backup --pg1-path=\$PWD/old --tablespace-map-all=\$PWD/old.fast --type=immediate --archive-mode=off restore

@@ -403,5 +403,6 @@ set_up_services(const CtlApply *apply)
 		return true;
 	return (options->restart && !options->check ? ctl_run_locked(ctl_apply_restarts, apply, true) :
 			ctl_as_postgres(ctl_apply_restarts, apply)) &&
+		ctl_as_postgres(ctl_check_effective_settings, apply) &&
 		(!ctl_has_component(&apply->bundle, CTL_FULL_BACKUPS) || ctl_finish_backups(apply));
 }

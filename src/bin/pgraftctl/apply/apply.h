@@ -61,6 +61,11 @@ extern void ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection);
 /* Removes the old member's files and settings from the recovered backup, and moves it into place. */
 extern bool ctl_install_restored_data(const CtlApply *apply, const CtlReplay *replay);
 
+/* ---- effective_settings.c ---- */
+
+/* Reports the settings of "apply" that something overrides on this member.  Fails if it would not archive. */
+extern bool ctl_check_effective_settings(const CtlApply *apply);
+
 /* ---- roll_call.c ---- */
 
 /* Waits until this machine may join or create the cluster, and records which in the facts. */
