@@ -397,6 +397,7 @@ set_up_services(const CtlApply *apply)
 		!ctl_apply_component(apply, CTL_BACKUP_SERVER) ||
 		!ctl_apply_component(apply, CTL_FULL_BACKUPS) ||
 		!ctl_apply_component(apply, CTL_INCREMENTAL_BACKUPS) ||
+		!ctl_apply_component(apply, CTL_RESTORE_TESTS) ||
 		!ctl_apply_component(apply, CTL_REPOSITORY_CHECKS))
 		return false;
 	if (apply->bundle.self->is_witness || (options->check && !apply->facts->has_primary))
