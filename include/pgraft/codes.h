@@ -199,6 +199,10 @@
 	X(PGRAFT_CODE_LOGIN_ROLES, "login_roles") \
 	X(PGRAFT_CODE_WORKERS_LOST, "workers_lost") \
 	X(PGRAFT_CODE_SAFETY_DISABLED, "safety_disabled") \
+	X(PGRAFT_CODE_BACKUP_DAMAGED, "backup_damaged") \
+	X(PGRAFT_CODE_BACKUP_FROM_PRIMARY, "backup_from_primary") \
+	X(PGRAFT_CODE_BACKUP_STALLED, "backup_stalled") \
+	X(PGRAFT_CODE_BACKUP_IN_FUTURE, "backup_in_future") \
 	X(PGRAFT_CODE_BACKUP_FAILED, "backup_failed") \
 	X(PGRAFT_CODE_BACKUP_OVERDUE, "backup_overdue") \
 	X(PGRAFT_CODE_BACKUP_UNRECOVERABLE, "backup_unrecoverable") \

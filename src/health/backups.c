@@ -24,6 +24,7 @@
 static void check_repository(HealthContext *context, uint32 member);
 static void check_contents(HealthContext *context);
 static void check_schedule(HealthContext *context);
+static void check_running_job(HealthContext *context);
 
 void
 pgraft_check_backups(HealthContext *context)
@@ -68,9 +69,12 @@ check_contents(HealthContext *context)
 {
 	int			unrecoverable;
 	int			filling;
+	int			damaged = 0;
 
-	if (sscanf(pgraft_health_stored(PGRAFT_REPOSITORY_CONTENTS_KEY), "%*s %9d %9d", &unrecoverable, &filling) != 2)
+	if (sscanf(pgraft_health_stored(PGRAFT_REPOSITORY_CONTENTS_KEY), "%*s %9d %9d %9d", &unrecoverable, &filling, &damaged) < 2)
 		return;
+	if (damaged > 0)
+		FIND(context, PGRAFT_CODE_BACKUP_DAMAGED, 0, NUMBER(damaged));
 	if (unrecoverable > 0)
 		FIND(context, PGRAFT_CODE_BACKUP_UNRECOVERABLE, 0, NUMBER(unrecoverable));
 	if (filling > 0)
@@ -91,6 +95,12 @@ check_schedule(HealthContext *context)
 	failed = pgraft_health_stored(PGRAFT_BACKUP_FAILED_KEY);
 	last = strtoll(pgraft_health_stored(PGRAFT_BACKUP_LAST_KEY), NULL, 10);
 	hours = ((int64) time(NULL) - Max(last, 0)) / SECS_PER_HOUR;
+	check_running_job(context);
+	if (pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY)[0] != '\0')
+		FIND(context, PGRAFT_CODE_BACKUP_FROM_PRIMARY, 0,
+			 NUMBER(strtoll(pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY), NULL, 10)));
+	if (hours < 0 || strstr(failed, PGRAFT_BACKUP_BLOCKED) != NULL)
+		FIND(context, PGRAFT_CODE_BACKUP_IN_FUTURE, 0, NULL);
 	if (failed[0] != '\0')
 	{
 		int64		member = strtoll(failed, NULL, 10);
@@ -100,4 +110,20 @@ check_schedule(HealthContext *context)
 	if (hours >= max_hours)
 		FIND(context, PGRAFT_CODE_BACKUP_OVERDUE, 0, NUMBER(max_hours));
 	context->fine = "No backup has failed or is overdue.";
+}
+
+/* Finds a job that no longer reports progress. */
+static void
+check_running_job(HealthContext *context)
+{
+	int			member;
+	int			pid;
+	long long	renewed_at;
+	int			seconds;
+
+	if (sscanf(pgraft_health_stored(PGRAFT_BACKUP_RUNNING_KEY), PGRAFT_BACKUP_RUNNING_FORMAT,
+			   &member, &pid, &renewed_at, &seconds) == 4 &&
+		time(NULL) - renewed_at > seconds && pgraft_health_answers(context, (uint32) member))
+		FIND(context, PGRAFT_CODE_BACKUP_STALLED, 0, NUMBER(member), NUMBER(pid),
+			 NUMBER(time(NULL) - renewed_at));
 }
