@@ -51,4 +51,7 @@ ctl_forget_target(const char *data_directory)
 		pg_log_error_hint("Remove the last \"restore_command\" from \"%s\".", path);
 	if (!ctl_comment_out_settings(data_directory, "recovery_target*"))
 		pg_log_error_hint("Remove the settings whose names begin with \"recovery_target\" before the next backup.");
+	if (edited != text && ctl_exists(data_directory, "postmaster.pid"))
+		(void) ctl_run_quietly(CTL_WORDS(ctl_find_program("pg_ctl"), "reload", "-s", "-D", data_directory),
+							   CTL_QUERY);
 }
