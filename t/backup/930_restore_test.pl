@@ -36,7 +36,8 @@ my @faults = (
 	[ 'a missing WAL segment', sub { damage(segment_file(), sub { unlink }) }, qr/up to the present/ ],
 	[ 'a missing file of the backup', sub { damage(backup_file('t'), sub { unlink }) }, qr/could not be restored/ ],
 	[ 'a wrong passphrase', \&change_passphrase, qr/a repository could not be read/ ],
-	[ 'a damaged page of a table', sub { back_up_damaged('t') }, qr/did not pass pg_amcheck|could not be restored/ ],
+	[ 'a damaged page that pgBackRest has seen', sub { back_up_damaged('t') }, qr/has pages with wrong checksums/ ],
+	[ 'a damaged page of a table', sub { back_up_damaged('t', 'checksum-page' => 'n') }, qr/did not pass pg_amcheck/ ],
 	[ 'a damaged page that only checksums reveal', sub { back_up_damaged('hashed', 'checksum-page' => 'n') }, qr/did not pass pg_checksums/ ]);
 for my $fault (@faults)
 {
@@ -55,12 +56,12 @@ like(restore_test(2), qr/^0 /, 'the test passes again');
 like(test_health(1), qr/^ok /, 'that ends the finding');
 done_testing();
 
-# Gives the first member data checksums and prepared transactions.
+# Turns on data checksums and prepared transactions.  Autovacuum would log a damaged page, and so repair it.
 sub reconfigure
 {
 	my $has_checksums = $cluster->query(1, 'SHOW data_checksums') eq 'on';
 
-	append_to_file("$data{1}/postgresql.conf", "max_prepared_transactions = 1\n");
+	append_to_file("$data{1}/postgresql.conf", "max_prepared_transactions = 1\nautovacuum = off\n");
 	system_or_bail(qw(pg_ctl stop -s -D), $data{1});
 	system_or_bail(qw(pg_checksums --enable --no-sync -D), $data{1}) if !$has_checksums;
 	system_or_bail(qw(pg_ctl start -s -D), $data{1}, '-l', "$data{1}.log");

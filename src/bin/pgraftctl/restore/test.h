@@ -20,6 +20,7 @@ extern const CtlCommand ctl_cmd_restore_test;
 typedef enum CtlTestStep
 {
 	CTL_TEST_PLAN = 0,
+	CTL_TEST_MARKS,				/* pgBackRest has marked the backup as damaged */
 	CTL_TEST_FETCH,
 	CTL_TEST_REPLAY,
 	CTL_TEST_AMCHECK,

@@ -258,6 +258,7 @@ static int
 conclude(const CtlRestoreTest *test)
 {
 	static const char *const causes[] = {
+		[CTL_TEST_MARKS] = "has pages with wrong checksums",
 		[CTL_TEST_FETCH] = "could not be restored",
 		[CTL_TEST_REPLAY] = "could not be recovered up to the present",
 		[CTL_TEST_AMCHECK] = "did not pass pg_amcheck",

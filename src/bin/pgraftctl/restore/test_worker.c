@@ -107,6 +107,10 @@ test_repository(const CtlRestoreTest *test, int repository)
 		return false;
 	strlcpy(progress->backup, replay.recovery.backup->label, sizeof(progress->backup));
 
+	/* replay may overwrite such a page, but not on the way to each target */
+	progress->step = CTL_TEST_MARKS;
+	if (replay.recovery.backup->is_damaged)
+		return ctl_fail("pgBackRest has found invalid pages while it took backup %s", progress->backup);
 	progress->step = CTL_TEST_FETCH;
 	if (!ctl_fetch_backup(&replay) || !ctl_configure_scratch(&replay, test->libraries, test->member) ||
 		!ctl_write_file(settings, psprintf("%s" SETTINGS, ctl_read_or_exit(settings)), 0600))
