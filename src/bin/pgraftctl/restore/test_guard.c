@@ -102,7 +102,8 @@ ctl_guard_test(CtlRestoreTest *test)
 	uint64		oom_kills = count_oom_kills();
 	const char *reason = NULL;
 
-	test->progress = mmap(NULL, sizeof(CtlTestProgress), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	test->progress = mmap(NULL, sizeof(CtlTestProgress), PROT_READ | PROT_WRITE,
+						  MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (test->progress == MAP_FAILED)
 		return LACKS_MEMORY;
 	ctl_spawn_function(&worker, ctl_run_test_worker, test);
