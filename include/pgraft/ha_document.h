@@ -230,6 +230,7 @@ typedef struct PgraftHaMember
 	int			task;			/* PgraftTaskKind for which it has the turn to
 								 * stop */
 	uint32		takeover_rank;	/* since PGRAFT_SINCE_FIXED_RANKS; else 0 */
+	uint64		order_token;	/* of its last restore; 0 = none */
 	/* its report for document.epoch */
 	bool		reported;
 	int64		replay_time;	/* estimated microseconds to replay its WAL */

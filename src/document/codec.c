@@ -121,7 +121,7 @@
  *	1	their state
  * or in their place, since PGRAFT_SINCE_RESTORE_ORDERS
  *	8	token of the order		4	its member
- *	1	its state
+ *	1	its state				8	order_token of each member
  * and, since PGRAFT_SINCE_FITNESS
  *	1	switchover_kind			1	scheduled_kind
  *	1	primary_is_unfit, 0 or 1
@@ -162,7 +162,7 @@
 #define COMMAND_BYTES (92 + SET_BYTES + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
 					   8 * PGRAFT_HA_MAX_MEMBERS + 2 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_PROBLEMS_BYTES)
 #define MEMBER_BYTES (59 + 2 + PGRAFT_HA_HOST_SIZE + 2 + PGRAFT_HA_REASON_SIZE + \
-					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 16 + \
+					  2 + PGRAFT_HA_SECRET_SIZE + 2 + 2 + PGRAFT_HA_SITE_SIZE + 2 + 4 + 16 + 8 + \
 					  PGRAFT_PROBLEMS_BYTES)
 #define EPOCH_BYTES (104 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
@@ -338,8 +338,8 @@ static unsigned char *put_ranks(unsigned char *out, const PgraftHaDocument *docu
 static void take_ranks(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_writes(unsigned char *out, const PgraftHaWriteRecord *writes);
 static void take_writes(Reader *reader, PgraftHaWriteRecord *writes);
-static unsigned char *put_order(unsigned char *out, const PgraftHaOrder *order);
-static void take_order(Reader *reader, PgraftHaOrder *order);
+static unsigned char *put_order(unsigned char *out, const PgraftHaDocument *document);
+static void take_order(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_fitness(unsigned char *out, const PgraftHaDocument *document);
 static void take_fitness(Reader *reader, PgraftHaDocument *document);
 static unsigned char *put_additions(unsigned char *out, const PgraftHaDocument *document);
@@ -614,7 +614,7 @@ put_additions(unsigned char *out, const PgraftHaDocument *document)
 	if (document->format_version >= PGRAFT_SINCE_FLOOR)
 		out = put_u64(put_u64(out, document->floor.epoch), document->floor.lsn);
 	if (document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
-		out = put_order(out, &document->order);
+		out = put_order(out, document);
 	else if (document->format_version >= PGRAFT_SINCE_WRITES)
 		out = put_writes(out, &document->writes);
 	if (document->format_version >= PGRAFT_SINCE_FITNESS)
@@ -670,7 +670,7 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		document->floor.lsn = take_u64(reader);
 	}
 	if (document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
-		take_order(reader, &document->order);
+		take_order(reader, document);
 	else if (document->format_version >= PGRAFT_SINCE_WRITES)
 		take_writes(reader, &document->writes);
 	if (document->format_version >= PGRAFT_SINCE_FITNESS)
@@ -1014,20 +1014,30 @@ take_writes(Reader *reader, PgraftHaWriteRecord *writes)
 	writes->state = (int) take_u8(reader, PGRAFT_WRITES_CLOSING);
 }
 
-/* Encodes the last order.  Returns the end of the output. */
+/* Encodes the last order, and each member's last token.  Returns the end of the output. */
 static unsigned char *
-put_order(unsigned char *out, const PgraftHaOrder *order)
+put_order(unsigned char *out, const PgraftHaDocument *document)
 {
-	return put_u8(put_u32(put_u64(out, order->token), order->member), (unsigned int) order->state);
+	const PgraftHaOrder *order = &document->order;
+	int			i;
+
+	out = put_u8(put_u32(put_u64(out, order->token), order->member), (unsigned int) order->state);
+	for (i = 0; i < document->n_members; i++)
+		out = put_u64(out, document->members[i].order_token);
+	return out;
 }
 
 /* Decodes what put_order() writes. */
 static void
-take_order(Reader *reader, PgraftHaOrder *order)
+take_order(Reader *reader, PgraftHaDocument *document)
 {
-	order->token = take_u64(reader);
-	order->member = take_u32(reader);
-	order->state = (int) take_u8(reader, PGRAFT_ORDER_CARRIED_OUT);
+	int			i;
+
+	document->order.token = take_u64(reader);
+	document->order.member = take_u32(reader);
+	document->order.state = (int) take_u8(reader, PGRAFT_ORDER_CARRIED_OUT);
+	for (i = 0; i < document->n_members; i++)
+		document->members[i].order_token = take_u64(reader);
 }
 
 /* Encodes the fields of PGRAFT_SINCE_FITNESS.  Returns the end of the output. */

@@ -35,6 +35,7 @@ PgraftHaResult
 pgraft_ha_apply_order_restore(PgraftHaDocument *document, const PgraftHaCommand *command, const char **why)
 {
 	const PgraftHaOrderRestoreCommand *args = &command->as.order_restore;
+	PgraftHaMember *member = pgraft_ha_find_member(document, command->member);
 	PgraftHaOrder *order = &document->order;
 
 	if (args->token == 0)
@@ -49,14 +50,14 @@ pgraft_ha_apply_order_restore(PgraftHaDocument *document, const PgraftHaCommand 
 	}
 	if (order->state == PGRAFT_ORDER_STANDS && order->token == args->token)
 		return PGRAFT_HA_UNCHANGED;
-	if (order->token != args->previous || order->token == args->token)
+	if (order->token != args->previous || member->order_token == args->token)
 	{
 		*why = "that order has ended, or another has come since";
 		return PGRAFT_HA_STALE;
 	}
 	order->state = PGRAFT_ORDER_STANDS;
 	order->member = command->member;
-	order->token = args->token;
+	order->token = member->order_token = args->token;
 	*why = "an operator has ordered a restore: clients cannot commit until it ends";
 	return PGRAFT_HA_DONE;
 }

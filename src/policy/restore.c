@@ -11,7 +11,7 @@
  * command gets one, and it lasts as long as that command or a READY request:
  *
  *	command		request			order						action
- *	runs		PENDING			has another token			ORDER, unless another member's stands
+ *	runs		PENDING			never had its token			ORDER, unless another member's stands
  *	any			READY			stands with its token		PROPOSE, once recovery has ended
  *	ended		any other		stands for this member		CANCEL
  *	any			any other		any							WAIT with the restored data
@@ -119,10 +119,11 @@ static bool
 may_order(const PgraftRestoreInput *in)
 {
 	const PgraftHaDocument *document = in->document;
+	const PgraftHaMember *me = pgraft_ha_known_member(document, in->id);
 	uint32		restoring = pgraft_ha_restoring_member(document);
 
 	return in->request.kind == PGRAFT_RESTORE_PENDING && in->request.token != 0 &&
-		document->order.token != in->request.token &&
+		me != NULL && me->order_token != in->request.token &&
 		(restoring == 0 || restoring == in->id) && document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS &&
 		document->phase != PGRAFT_HA_NONE && document->phase != PGRAFT_HA_FOLLOWING;
 }

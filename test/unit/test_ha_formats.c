@@ -184,7 +184,8 @@ stores_order(int version)
 	(void) order_restore(2, 7);
 	document.format_version = version;
 	return pgraft_ha_document_decode(&decoded, bytes, pgraft_ha_document_encode(&document, bytes)) &&
-		memcmp(&decoded.order, &document.order, sizeof(document.order)) == 0;
+		memcmp(&decoded.order, &document.order, sizeof(document.order)) == 0 &&
+		pgraft_ha_known_member(&decoded, 2)->order_token == 7;
 }
 
 static bool

@@ -40,6 +40,7 @@ typedef enum Order
 								 * member */
 	FOREIGN,					/* stands for another member */
 	CANCELLED,
+	FORGOTTEN,					/* the same, and another member's came since */
 	OLD_FORMAT					/* the cluster takes none */
 } Order;
 
@@ -74,6 +75,7 @@ static const Row rows[] = {
 	{"a repeated command", true, PENDING, RECOVERED, EARLIER, ORDER, WAIT},
 	{"a command beside another member's order", true, PENDING, RECOVERED, FOREIGN, IDLE, WAIT},
 	{"a command whose order is cancelled", true, PENDING, RECOVERED, CANCELLED, IDLE, WAIT},
+	{"a command whose order is no longer the last", true, PENDING, RECOVERED, FORGOTTEN, IDLE, WAIT},
 	{"a command during a rolling upgrade", true, PENDING, RECOVERED, OLD_FORMAT, IDLE, WAIT},
 
 	{"a command that died before it replaced the data", false, PENDING, OLD_DATA, OWN, REMOVE, REMOVE},
@@ -117,7 +119,12 @@ begin_with(Order order)
 	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_RESTORE_ORDERS - (order == OLD_FORMAT));
 	if (order != NO_ORDER && order != OLD_FORMAT)
 		place_order(order == FOREIGN ? 3 : SELF, order == EARLIER || order == FOREIGN ? TOKEN + 1 : TOKEN);
-	if (order == CANCELLED)
+	if (order == FORGOTTEN)
+	{
+		cancel_order();
+		place_order(3, TOKEN + 1);
+	}
+	if (order == CANCELLED || order == FORGOTTEN)
 		cancel_order();
 }
 
