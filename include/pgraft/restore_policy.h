@@ -77,7 +77,7 @@ typedef enum PgraftRestoreAction
  */
 #define PGRAFT_RESTORE_MARGIN 4
 
-/* Returns the greatest number that a promotion has given a timeline, or may be giving one now. */
+/* Returns the greatest number that a promotion has given a timeline, or may give one in this epoch. */
 extern uint32 pgraft_last_used_timeline(const PgraftHaDocument *document);
 
 /*

@@ -132,7 +132,7 @@ uint32
 pgraft_last_used_timeline(const PgraftHaDocument *document)
 {
 	return pgraft_ha_last_timeline(document) + pgraft_ha_unrecorded_timelines(document) +
-		(document->phase == PGRAFT_HA_ASSIGNED);
+		(document->phase == PGRAFT_HA_SEALING || document->phase == PGRAFT_HA_ASSIGNED);
 }
 
 /* Returns whether this server has the old database, and loses no more than the request allows. */

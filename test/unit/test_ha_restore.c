@@ -187,6 +187,7 @@ test_used_timelines(void)
 	begin_with(OWN);
 	is_u64(pgraft_last_used_timeline(&document), 2, "the primary's timeline is the last that is used");
 	(void) plain(PGRAFT_HA_BEGIN_EPOCH, 0);
+	is_u64(pgraft_last_used_timeline(&document), 3, "an epoch may take the next one before a FORCE arrives");
 	(void) report(1, 1, 500);
 	(void) report(3, 1, 500);
 	is_u64(pgraft_last_used_timeline(&document), 3, "a chosen member may be taking the next one");
