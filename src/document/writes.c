@@ -14,8 +14,8 @@
  *	OPEN		FORCE of an unconfirmed restore		CLOSING, and no epoch begins
  *	CLOSING		FIRST_WRITE of an idle primary		CLOSED
  *
- * A primary of this release records one write at the time PGRAFT_WRITES_FOREVER before its first commit, so
- * that no such restore can discard its commits.
+ * A primary of this release records one write at the time PGRAFT_WRITES_FOREVER before the first commit of
+ * each epoch, so that no such restore can discard its commits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -45,8 +45,11 @@ static PgraftHaWrites writes_since(const PgraftHaDocument *document, uint32 id, 
 bool
 pgraft_ha_awaits_first_write(const PgraftHaDocument *document)
 {
+	const PgraftHaWriteRecord *writes = &document->writes;
+
+	/* the record of an earlier epoch does not stop that primary's restore */
 	return document->upgraded_lsn != 0 ||
-		(has_record(document) && document->writes.last_at != PGRAFT_WRITES_FOREVER);
+		(has_record(document) && (writes->epoch != document->epoch || writes->last_at != PGRAFT_WRITES_FOREVER));
 }
 
 /* Returns whether the cluster's format version has the record of writes. */

@@ -241,6 +241,10 @@ test_rolling_upgrade(void)
 {
 	begin_with(OLD_FORMAT);
 	ok(announces_once(1), "beside members of release 1.6, the first commit waits for the log");
+	(void) plain(PGRAFT_HA_FORCE, 3);
+	(void) report(3, 1, 500);
+	(void) promoted(3, 3, 500, 22);
+	ok(announces_once(3), "so does the first commit of the next primary");
 }
 
 int
