@@ -49,7 +49,8 @@ pgraft_ha_awaits_first_write(const PgraftHaDocument *document)
 
 	/* the record of an earlier epoch does not stop that primary's restore */
 	return document->upgraded_lsn != 0 ||
-		(has_record(document) && (writes->epoch != document->epoch || writes->last_at != PGRAFT_WRITES_FOREVER));
+		(has_record(document) &&
+		 (writes->epoch != document->epoch || writes->last_at != PGRAFT_WRITES_FOREVER));
 }
 
 /* Returns whether the cluster's format version has the record of writes. */

@@ -7,8 +7,8 @@
  * Left alone, they would choose one of themselves.  So this member proposes an epoch in which only its own
  * report counts.
  *
- * Only an order in the cluster document allows that for restored data (src/document/orders.c).  Only a running
- * command gets one, and it lasts as long as that command or a READY request:
+ * Only an order in the cluster document allows that for restored data (src/document/orders.c).  Only a
+ * running command gets one, and it lasts as long as that command or a READY request:
  *
  *	command		request			order						action
  *	runs		PENDING			never had its token			ORDER, unless another member's stands
@@ -112,8 +112,8 @@ may_complete(const PgraftRestoreInput *in)
 }
 
 /*
- * Returns whether the request needs an order, and can get one.  A READY one cannot: clients may have committed
- * since its command had their commits archived.
+ * Returns whether the request needs an order, and can get one.  A READY one cannot: clients may have
+ * committed since its command had their commits archived.
  */
 static bool
 may_order(const PgraftRestoreInput *in)
