@@ -163,7 +163,7 @@ extern void pgraft_ha_watch_timeline_ends(void);
 extern void pgraft_ha_keep_replayed_timeline(XLogReaderState *record);
 
 /* ---- timeline_skip.c; `own` is the timeline that this server replays ---- */
-/* Installs the hook that makes a recovery to a target skip the numbers that the cluster has, or may take soon. */
+/* Installs the hook that makes a restore skip the numbers that the cluster has, or may take soon. */
 extern void pgraft_ha_install_timeline_skip(void);
 
 /* Makes the next promotion choose a number above `taken`.  The skipped ones get `placeholder`. */

@@ -36,6 +36,10 @@ typedef struct PgraftRestoreRequest
 	uint64		token;			/* of the order of a restore */
 } PgraftRestoreRequest;
 
+/* Returns whether a request is for a restore to a point in time. */
+#define pgraft_is_restore_request(request) \
+	((request)->kind == PGRAFT_RESTORE_PENDING || (request)->kind == PGRAFT_RESTORE_READY)
+
 typedef struct PgraftRestoreInput
 {
 	const PgraftHaDocument *document;

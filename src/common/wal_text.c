@@ -72,7 +72,8 @@ pgraft_ends_at_target(const char *text)
 	const char *reason = pgraft_last_switch_reason(text);
 
 	/* the file of a skipped timeline has the parent 0 */
-	return strtoul(text, NULL, 10) != 0 && reason != NULL && strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
+	return strtoul(text, NULL, 10) != 0 && reason != NULL &&
+		strncmp(reason, NO_TARGET, strlen(NO_TARGET)) != 0;
 }
 
 bool

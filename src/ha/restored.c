@@ -90,7 +90,7 @@ pgraft_ha_has_unordered_restore(void)
 		return false;
 	(void) GetXLogReplayRecPtr(&timeline);
 	request = read_request();
-	if (request.kind != PGRAFT_RESTORE_NONE && request.kind < PGRAFT_RESTORE_UPGRADE && request.timeline != 0)
+	if (pgraft_is_restore_request(&request) && request.timeline != 0)
 		return request.timeline == timeline;
 	TLHistoryFilePath(path, timeline);
 	history = pgraft_ha_read_file(path);

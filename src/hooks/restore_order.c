@@ -4,8 +4,8 @@
  *	  Keeps clients from committing while a restore is ordered (src/document/orders.c).
  *
  * A commit is checked twice.  Before its record is written, it fails.  If the order arrives after that check,
- * the client gets no answer (guard.c).  So each acknowledged commit was in the WAL before this server showed the
- * order, and "pgraftctl restore" can have all of them archived with one switch of the segment.
+ * the client gets no answer (guard.c).  So each acknowledged commit was in the WAL before this server showed
+ * the order, and "pgraftctl restore" can have all of them archived with one switch of the segment.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -55,15 +55,16 @@ pgraft_ha_install_timeline_skip(void)
 }
 
 /*
- * Skips timelines for a recovery that is no standby's, just before PostgreSQL chooses its number.  The archive
- * may lack the cluster's newest timelines, and the cluster can have further promotions until it continues with
- * this data.
+ * Skips timelines for a recovery that is no standby's, just before PostgreSQL chooses its number.  The
+ * archive may lack the cluster's newest timelines, and the cluster can have further promotions until it
+ * continues with this data.
  */
 static void
 end_redo(void)
 {
 	TimeLineID	known;
 	TimeLineID	archived;
+	TimeLineID	last;
 
 	if (next_rm_cleanup != NULL)
 		next_rm_cleanup();
@@ -71,7 +72,8 @@ end_redo(void)
 		(known = last_known_timeline()) == 0)
 		return;
 	archived = findNewestTimeLine(recoveryTargetTLI);
-	for (TimeLineID timeline = archived + 1; timeline <= Max(known, archived) + PGRAFT_RESTORE_MARGIN; timeline++)
+	last = Max(known, archived) + PGRAFT_RESTORE_MARGIN;
+	for (TimeLineID timeline = archived + 1; timeline <= last; timeline++)
 	{
 		char		name[MAXFNAMELEN];
 
@@ -81,7 +83,7 @@ end_redo(void)
 	}
 }
 
-/* Returns the last timeline that this member knows of, or 0.  Without a majority its document may be empty. */
+/* Returns the last timeline that this member knows of, or 0.  Its document may not be loaded yet. */
 static TimeLineID
 last_known_timeline(void)
 {

@@ -30,6 +30,7 @@
  *		lineage				the epochs from which the newest primary descends, newest first, each as
  *							epoch:base epoch:position:guards repairs (floor.h)
  *		promoted_behind		epoch in which this server was promoted with WAL from before a rollback, or 0
+ *		phase				as in pg_stat_pgraft_ha
  *		format				the cluster's format version
  *		order				what has become of the last order of a restore, as a PgraftOrderState
  *		order_member, order_token	its member and its token
@@ -324,6 +325,7 @@ show_member_state(void)
 	appendStringInfo(&text, " order=%d order_member=%u order_token=" UINT64_FORMAT " used_timeline=%u",
 					 document->order.state, document->order.member, document->order.token,
 					 pgraft_last_used_timeline(document));
+	appendStringInfo(&text, " phase=%s", pgraft_ha_phase_name(document->phase));
 	append_lineage(&text, document);
 	appendStringInfo(&text, " promoted_behind=" UINT64_FORMAT, local.promoted_behind);
 	append_upgrade(&text, document, &local);

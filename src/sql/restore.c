@@ -20,7 +20,7 @@
 PG_FUNCTION_INFO_V1(pgraft_sql_order_restore);
 PG_FUNCTION_INFO_V1(pgraft_sql_cancel_restore);
 
-/* Orders the restore for a member whose server may be stopped.  A member cancels what it has not requested. */
+/* Orders the restore for a member that may be stopped.  A member cancels what it has not requested. */
 Datum
 pgraft_sql_order_restore(PG_FUNCTION_ARGS)
 {

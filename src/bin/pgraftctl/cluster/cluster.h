@@ -293,6 +293,7 @@ typedef struct CtlState
 	bool		is_lossless;	/* and lacks no commit */
 	int			proxy_timeout;	/* seconds; 0 = there is no proxy */
 	int			format_version;
+	bool		is_standby_cluster;
 	PgraftHaOrder order;		/* the last one of a restore */
 	uint32		used_timeline;
 } CtlState;

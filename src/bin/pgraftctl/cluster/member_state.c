@@ -108,6 +108,7 @@ ctl_query_state(PGconn *connection, int seconds, CtlState *state)
 		state->is_lossless = strcmp(value_of(text, "lossless"), "on") == 0;
 		state->proxy_timeout = ctl_number_of(value_of(text, "proxy_timeout"));
 		state->format_version = ctl_number_of(value_of(text, "format"));
+		state->is_standby_cluster = strcmp(value_of(text, "phase"), "following") == 0;
 		state->order.state = ctl_number_of(value_of(text, "order"));
 		state->order.member = (uint32) strtoul(value_of(text, "order_member"), NULL, 10);
 		state->order.token = strtou64(value_of(text, "order_token"), NULL, 10);

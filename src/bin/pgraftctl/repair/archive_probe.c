@@ -106,8 +106,8 @@ ctl_find_archive_gap(const char *data_directory, uint32 timeline, uint64 *end, c
 }
 
 /*
- * Reads where the timeline begins, its parent, and which one has the WAL there.  That need not be its parent: PostgreSQL
- * names the timeline that recovery was heading for.  Exits if the history cannot be read.
+ * Reads where the timeline begins, its parent, and which one has the WAL there.  That need not be the parent:
+ * PostgreSQL names the timeline that recovery was heading for.  Exits if the history cannot be read.
  */
 static bool
 read_fork(const char *data_directory, uint32 timeline, uint32 *parent, uint32 *former, uint64 *fork)

@@ -30,7 +30,8 @@ ctl_was_restored(const char *data_directory, uint32 timeline)
 	PgraftError error;
 	char	   *history = pgraft_read_state_file(psprintf("%s/pg_wal/%08X.history", data_directory, timeline), &error);
 	bool		restored = history != NULL &&
-		(pgraft_last_switch_reason(history) != NULL ? pgraft_ends_at_target(history) : error.code != PGRAFT_OK);
+		(pgraft_last_switch_reason(history) != NULL ? pgraft_ends_at_target(history) :
+		 error.code != PGRAFT_OK);
 
 	pg_free(history);
 	return restored && !ctl_is_catching_up(data_directory);

@@ -486,7 +486,7 @@ extern bool ctl_keep_old_data(const char *directory);
 /* Returns whether a copy of the data fits at that path. */
 extern bool ctl_has_room_to_save(const char *data_directory, const char *copy);
 
-/* Copies a stopped server's data there.  Returns false after an error message, and then leaves no part of it. */
+/* Copies a stopped server's data there.  Returns false after an error message, and then leaves nothing. */
 extern bool ctl_save_data(const char *data_directory, const char *copy);
 
 /* ---- logins.c ---- */

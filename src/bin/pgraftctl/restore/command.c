@@ -5,9 +5,9 @@
  *	  restored to a point in time.
  *
  * With a target, it first restores a backup of pgBackRest (in_place.c).  Otherwise the administrator has
- * restored one into the member's data directory, and created recovery.signal.  This command orders the restore
- * (order.c), starts the server, waits until recovery has ended, and completes the restore (completion.c).  Each
- * failure withdraws the order.
+ * restored one into the member's data directory, and created recovery.signal.  This command orders the
+ * restore (order.c), starts the server, waits until recovery has ended, and completes the restore
+ * (completion.c).  Each failure withdraws the order.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -33,7 +33,6 @@ static bool may_miss_timeline(const char *data_directory);
 static bool make_ready(const CtlOptions *options, const CtlIdentity *identity, bool has_target);
 static int	take_over(const CtlOptions *options);
 static int	give_up(const CtlOptions *options);
-static void print_way_back(const char *data_directory);
 static void print_target(const char *data_directory);
 static bool recover_to_target(const CtlOptions *options);
 static bool find_restored(const char *data_directory, uint32 *timeline);
@@ -129,7 +128,8 @@ accept_restored(const CtlOptions *options, const CtlIdentity *identity)
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
 					ctl_flush_data(directory) &&
-					ctl_remove_file(pgraft_member_file_path(identity->directory, PGRAFT_FILE_CHECKSUM_FAILED)) &&
+					ctl_remove_file(pgraft_member_file_path(identity->directory,
+															PGRAFT_FILE_CHECKSUM_FAILED)) &&
 					ctl_begin_order(options, identity, timeline));
 	if (recover_to_target(options))
 		return make_ready(options, identity, has_target) ? take_over(options) : give_up(options);
@@ -153,7 +153,7 @@ may_miss_timeline(const char *data_directory)
 	return time != NULL && time[0] != '\0' && timeline != NULL && strcmp(timeline, "latest") == 0;
 }
 
-/* Checks the recovered data once the order stands, secures the newest commits, and lets the server continue. */
+/* Awaits the order, checks the recovered data, secures the newest commits, and lets the server continue. */
 static bool
 make_ready(const CtlOptions *options, const CtlIdentity *identity, bool has_target)
 {
@@ -162,11 +162,7 @@ make_ready(const CtlOptions *options, const CtlIdentity *identity, bool has_targ
 	uint32		saved = 0;
 
 	if (!ctl_await_order(options, identity, &timeline))
-	{
-		pg_log_error_hint("To let all members continue with this data, run: %s restore -D %s", ctl_program(),
-						  ctl_shell_word(directory));
 		return false;
-	}
 	if (has_target ? may_miss_timeline(directory) &&
 		!ctl_check_followed_timeline(directory, timeline, options->allow_data_loss) :
 		!check_end(options, timeline, &saved))
@@ -183,15 +179,11 @@ take_over(const CtlOptions *options)
 	int			code = ctl_complete_restore(options);
 
 	if (code == CTL_FAILED)
-	{
-		pg_log_error_hint("To try again with this data, run: %s restore -D %s", ctl_program(),
-						  ctl_shell_word(options->data_directory));
-		print_way_back(options->data_directory);
-	}
+		ctl_print_way_back(options->data_directory);
 	return ctl_resume_supervision(options->data_directory, options->timeout_seconds, code);
 }
 
-/* Withdraws the order after a failure or a signal, and ends a recovery that was cancelled.  Returns the exit code. */
+/* Withdraws the order after a failure or a signal, and ends a cancelled recovery.  Returns the exit code. */
 static int
 give_up(const CtlOptions *options)
 {
@@ -204,6 +196,12 @@ give_up(const CtlOptions *options)
 		ctl_progress("The cluster has already chosen the restored data, so the restore can no longer be cancelled.\n");
 		return take_over(options);
 	}
+	if (ctl_restore_may_complete())
+	{
+		pg_log_error("the restore may have been interrupted too late to cancel it");
+		pg_log_error_hint("To see the outcome once there is a majority, run \"%s status\".", ctl_program());
+		return CTL_UNKNOWN;
+	}
 	if (is_cancelled)
 	{
 		if (ctl_has_supervisor_lock() && ctl_server_is_running(directory))
@@ -211,15 +209,8 @@ give_up(const CtlOptions *options)
 		pg_log_error("the restore was cancelled, and the other members keep their data");
 		pg_log_error_hint("Repeat the command, with the same or another target.");
 	}
-	print_way_back(directory);
+	ctl_print_way_back(directory);
 	return CTL_FAILED;
-}
-
-static void
-print_way_back(const char *data_directory)
-{
-	pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(),
-					  ctl_shell_word(data_directory));
 }
 
 /* It may be left from an earlier restore, or commented out after one. */
@@ -277,15 +268,15 @@ find_restored(const char *data_directory, uint32 *timeline)
 	 * target
 	 */
 	(void) ctl_read_restore_request(ctl_consensus_directory(data_directory), &request);
-	if (request.kind == PGRAFT_RESTORE_NONE || request.kind >= PGRAFT_RESTORE_UPGRADE || request.timeline == 0)
+	if (!pgraft_is_restore_request(&request) || request.timeline == 0)
 		return ctl_was_restored(data_directory, *timeline);
 	*timeline = request.timeline;
 	return true;
 }
 
 /*
- * Looks for later WAL in the archive and on the other members, after a recovery without a target.  Sets *saved
- * to the member that must save its data.  Returns false after an error message.
+ * Looks for later WAL in the archive and on the other members, after a recovery without a target.  Sets
+ * *saved to the member that must save its data.  Returns false after an error message.
  */
 static bool
 check_end(const CtlOptions *options, uint32 timeline, uint32 *saved)

@@ -28,6 +28,7 @@
 
 static bool read_own_state(const char *data_directory, CtlState *state);
 static bool check_order_holds(const CtlState *state, const char *data_directory);
+static void suggest_retry(const char *data_directory);
 static bool archives_for_order(const CtlOptions *options, PGconn *primary);
 static int	announce_success(const char *data_directory);
 
@@ -49,6 +50,12 @@ ctl_await_order(const CtlOptions *options, const CtlIdentity *identity, uint32 *
 			continue;
 		if (!ctl_check_may_order(&state, identity) || !check_order_holds(&state, directory))
 			return false;
+
+		/* the recovery has ended before there was a request */
+		if (*timeline == 0 && ctl_exists(directory, "standby.signal") && !ctl_exists(directory, "recovery.signal") &&
+			ctl_was_restored(directory, state.timeline) &&
+			!ctl_renew_request(PGRAFT_RESTORE_PENDING, state.timeline, 0))
+			return false;
 		if (ctl_order_state(&state) == PGRAFT_ORDER_STANDS && *timeline != 0 && strcmp(state.role, "sealed") == 0)
 			return true;
 		if (ctl_order_state(&state) == PGRAFT_ORDER_NONE && !has_asked && ctl_waited_ms(&wait) >= ALONE_MS)
@@ -57,9 +64,28 @@ ctl_await_order(const CtlOptions *options, const CtlIdentity *identity, uint32 *
 			has_asked = true;
 		}
 	} while (ctl_keep_waiting(&wait));
-	if (!ctl_end_requested)
-		pg_log_error("the data is restored, but no majority of the members has taken the order in time");
+	if (ctl_end_requested)
+		return false;
+	pg_log_error("the data is restored, but no majority of the members has taken the order in time");
+	suggest_retry(directory);
 	return false;
+}
+
+static void
+suggest_retry(const char *data_directory)
+{
+	pg_log_error_hint("To let all members continue with this data, run: %s restore -D %s", ctl_program(),
+					  ctl_shell_word(data_directory));
+}
+
+void
+ctl_print_way_back(const char *data_directory)
+{
+	CtlIdentity identity;
+
+	if (ctl_read_identity(data_directory, &identity) && !ctl_is_alone(&identity))
+		pg_log_error_hint("To make this server a standby instead, run: %s rejoin --force -D %s", ctl_program(),
+						  ctl_shell_word(data_directory));
 }
 
 /* Reads the state of the member's own server, which restarts when its recovery has ended. */
@@ -67,7 +93,8 @@ static bool
 read_own_state(const char *data_directory, CtlState *state)
 {
 	PGconn	   *connection = ctl_connect_to_own(data_directory);
-	bool		has_answered = PQstatus(connection) == CONNECTION_OK && ctl_query_state(connection, CTL_ANSWER_SECONDS, state);
+	bool		has_answered = PQstatus(connection) == CONNECTION_OK &&
+		ctl_query_state(connection, CTL_ANSWER_SECONDS, state);
 
 	PQfinish(connection);
 	return has_answered;
@@ -81,10 +108,15 @@ check_order_holds(const CtlState *state, const char *data_directory)
 	PgraftRestoreRequest request;
 
 	if (order == PGRAFT_ORDER_CANCELLED)
-		return ctl_fail("the restore was cancelled on another member");
+	{
+		pg_log_error("the restore was cancelled on another member");
+		suggest_retry(data_directory);
+		return false;
+	}
 	if (order == PGRAFT_ORDER_CARRIED_OUT)
 		return true;
-	if (ctl_read_restore_request(ctl_consensus_directory(data_directory), &request) == PGRAFT_STATE_FILE_ABSENT)
+	if (ctl_read_restore_request(ctl_consensus_directory(data_directory), &request) ==
+		PGRAFT_STATE_FILE_ABSENT)
 		return state->writes || ctl_fail("the server in \"%s\" no longer has the data that was restored", data_directory);
 	if (request.timeline == 0 || request.timeline > state->used_timeline)
 		return true;
@@ -97,7 +129,8 @@ uint32
 ctl_secure_commits(const CtlOptions *options, const CtlIdentity *identity)
 {
 	CtlWait		wait = ctl_begin_wait("a primary that can archive the newest commits",
-									  CTL_SECONDS(Min(PRIMARY_SECONDS, options->timeout_seconds)), CTL_SLOW_POLL_MS);
+									  CTL_SECONDS(Min(PRIMARY_SECONDS, options->timeout_seconds)),
+									  CTL_SLOW_POLL_MS);
 	CtlSearch	search;
 	bool		is_archived;
 
@@ -106,7 +139,8 @@ ctl_secure_commits(const CtlOptions *options, const CtlIdentity *identity)
 	do
 	{
 		search = ctl_search_for_restore(options, identity);
-		if (ctl_search_primary(&search) == CTL_PRIMARY_FOUND && ctl_order_state(&search.primary.state) == PGRAFT_ORDER_STANDS)
+		if (ctl_search_primary(&search) == CTL_PRIMARY_FOUND &&
+			ctl_order_state(&search.primary.state) == PGRAFT_ORDER_STANDS)
 			break;
 		PQfinish(search.connection);
 		search.connection = NULL;
@@ -150,24 +184,27 @@ ctl_complete_restore(const CtlOptions *options)
 			state.primary != ctl_number_of(state.node))
 		{
 			pg_log_error("this server did not become the primary in time, and the cluster continues with its own data");
+			suggest_retry(directory);
 			return CTL_FAILED;
 		}
 
 		/* a signal comes too late once the cluster has decided */
 		if (ctl_end_requested && ctl_withdraw_order() != PGRAFT_ORDER_CARRIED_OUT)
-		{
-			pg_log_error("the restore was cancelled");
-			return CTL_FAILED;
-		}
+			break;
 		ctl_end_requested = false;
 		if (!ctl_keep_waiting(&wait) && !ctl_end_requested)
 			break;
 	}
-	pg_log_error("the data is restored, but this server did not become the primary in time");
-	if (ctl_withdraw_order() != PGRAFT_ORDER_CARRIED_OUT)
+	(void) ctl_withdraw_order();
+	if (!ctl_restore_may_complete())
+	{
+		pg_log_error("the restore was cancelled before this server became the primary");
+		suggest_retry(directory);
 		return CTL_FAILED;
-	pg_log_error_hint("The cluster has chosen it, and may still complete the restore.  See \"%s status -D %s\".",
-					  ctl_program(), ctl_shell_word(directory));
+	}
+	pg_log_error("the data is restored, and this server may still become the primary");
+	pg_log_error_hint("To see the outcome once there is a majority, run: %s status -D %s", ctl_program(),
+					  ctl_shell_word(directory));
 	return CTL_UNKNOWN;
 }
 

@@ -3,9 +3,9 @@
  * order.c
  *	  Places the order of a restore, and withdraws it.  Also "pgraftctl cancel-restore".
  *
- * The member's server places the order while this process holds a lock (src/ha/restored.c).  That server may be
- * stopped, so the order is placed through the primary instead if there is one.  Likewise the server cancels the
- * order when the lock is gone, and this process cancels it through any other member.
+ * The member's server places the order while this process holds a lock (src/ha/restored.c).  That server may
+ * be stopped, so the order is placed through the primary instead if there is one.  Likewise the server
+ * cancels the order when the lock is gone, and this process cancels it through any other member.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -28,6 +28,8 @@
 #define WITHDRAW_SECONDS 20		/* enough for an election */
 
 static bool take_lock(void);
+static void handle_hangups(void (*handler) (int));
+static void request_end(int signal_number);
 static void withdraw_at_exit(void);
 static void disarm_request(void);
 static PgraftOrderState try_cancel(void);
@@ -37,7 +39,8 @@ static CtlOptions given;
 static CtlIdentity member;
 static uint64 token = 0;
 static int	lock_fd = -1;
-static bool was_seen = false;	/* to stand */
+static bool may_stand = false;
+static bool may_complete = false;	/* the server may have proposed that */
 static PgraftOrderState outcome = PGRAFT_ORDER_NONE;
 
 const CtlCommand ctl_cmd_cancel_restore = {
@@ -61,6 +64,13 @@ ctl_check_may_order(const CtlState *state, const CtlIdentity *identity)
 		pg_log_error_hint("First restart all members with pgraft " PGRAFT_VERSION ", reset \"pgraft.hold_level\" if it is set, and run \"ALTER EXTENSION pgraft UPDATE\" on the primary.");
 		return false;
 	}
+	if (state->is_standby_cluster)
+	{
+		pg_log_error("a standby cluster cannot be restored, because it follows its source");
+		pg_log_error_hint("To read an earlier time, use \"%s scratch open\".  Otherwise run \"%s promote\" first.",
+						  ctl_program(), ctl_program());
+		return false;
+	}
 	if (state->order.state != PGRAFT_ORDER_STANDS || state->order.member == (uint32) identity->node_id)
 		return true;
 	pg_log_error("member %u is already restoring the cluster", state->order.member);
@@ -81,8 +91,27 @@ ctl_begin_order(const CtlOptions *options, const CtlIdentity *identity, uint32 t
 	if (!take_lock())
 		return false;
 	ctl_end_on_signals();
+	handle_hangups(request_end);
 	(void) atexit(withdraw_at_exit);
 	return ctl_renew_request(PGRAFT_RESTORE_PENDING, timeline, 0);
+}
+
+/* Sets the handler for the loss of the terminal or of a pipe, unless "nohup" has that ignored. */
+static void
+handle_hangups(void (*handler) (int))
+{
+	static const int signals[] = {SIGHUP, SIGPIPE};
+
+	for (size_t i = 0; i < lengthof(signals); i++)
+		if (signal(signals[i], handler) == SIG_IGN)
+			(void) signal(signals[i], SIG_IGN);
+}
+
+static void
+request_end(int signal_number)
+{
+	(void) signal_number;
+	ctl_end_requested = true;
 }
 
 /* The server takes the lock for a moment, to test it. */
@@ -107,7 +136,13 @@ ctl_renew_request(PgraftRestoreKind kind, uint32 timeline, uint32 saved)
 {
 	PgraftRestoreRequest request = {.kind = kind, .timeline = timeline, .kept = saved, .token = token};
 
-	return ctl_write_restore_request(member.directory, &request);
+	if (!ctl_write_restore_request(member.directory, &request))
+		return false;
+
+	/* the server needs this process no longer */
+	if (kind == PGRAFT_RESTORE_READY)
+		handle_hangups(SIG_DFL);
+	return true;
 }
 
 /* The member's own server may place it first, and the call then fails although the order stands. */
@@ -119,8 +154,8 @@ ctl_place_order(PGconn *primary)
 									   CTL_COMMAND_SECONDS);
 	CtlState	state;
 
-	if (PQresultStatus(result) == PGRES_TUPLES_OK)
-		was_seen = true;
+	/* any other failure leaves the outcome unknown */
+	may_stand = !ctl_has_state(result, "55") && !ctl_has_state(result, "42");
 	if (!ctl_has_state(result, "42883") && ctl_query_state(primary, CTL_SLOW_SECONDS, &state) &&
 		ctl_order_state(&state) == PGRAFT_ORDER_STANDS)
 	{
@@ -139,7 +174,7 @@ ctl_order_state(const CtlState *state)
 {
 	if (state->order.token != token)
 		return PGRAFT_ORDER_NONE;
-	was_seen = true;
+	may_stand = true;
 	if (state->order.state != PGRAFT_ORDER_STANDS)
 		outcome = state->order.state;
 	return state->order.state;
@@ -159,11 +194,13 @@ ctl_withdraw_order(void)
 
 	if (lock_fd < 0 || outcome == PGRAFT_ORDER_CARRIED_OUT)
 		return outcome;
+	handle_hangups(SIG_IGN);
 	ctl_end_requested = false;
 	disarm_request();
 	close(lock_fd);
 	lock_fd = -1;
-	while (outcome == PGRAFT_ORDER_NONE && (state = try_cancel()) == PGRAFT_ORDER_STANDS && ctl_keep_waiting(&wait))
+	while (outcome == PGRAFT_ORDER_NONE && (state = try_cancel()) == PGRAFT_ORDER_STANDS &&
+		   ctl_keep_waiting(&wait))
 		disarm_request();
 	if (state == PGRAFT_ORDER_CANCELLED)
 		pg_log_info("the order is cancelled, and clients can commit again");
@@ -175,21 +212,29 @@ ctl_withdraw_order(void)
 	return outcome = state;
 }
 
+bool
+ctl_restore_may_complete(void)
+{
+	return outcome == PGRAFT_ORDER_CARRIED_OUT || (outcome == PGRAFT_ORDER_STANDS && may_complete);
+}
+
 /*
- * Keeps the server from completing the restore.  The request stays, because it protects the restored data from
- * a repair.  The server removes one for data that was not replaced.
+ * Keeps the server from completing the restore.  The request stays, because it protects the restored data
+ * from a repair.  The server removes one for data that was not replaced.
  */
 static void
 disarm_request(void)
 {
 	PgraftRestoreRequest request;
 
-	if (ctl_read_restore_request(member.directory, &request) == PGRAFT_STATE_FILE_GOOD &&
-		request.kind == PGRAFT_RESTORE_READY && request.token == token)
-		(void) ctl_renew_request(PGRAFT_RESTORE_PENDING, request.timeline, 0);
+	if (ctl_read_restore_request(member.directory, &request) != PGRAFT_STATE_FILE_GOOD ||
+		request.kind != PGRAFT_RESTORE_READY || request.token != token)
+		return;
+	may_complete |= request.timeline != 0;
+	(void) ctl_renew_request(PGRAFT_RESTORE_PENDING, request.timeline, 0);
 }
 
-/* Asks each member, and cancels the order through the first that allows it.  Returns like ctl_withdraw_order(). */
+/* Cancels the order through the first member that allows it.  Returns like ctl_withdraw_order(). */
 static PgraftOrderState
 try_cancel(void)
 {
@@ -210,7 +255,7 @@ try_cancel(void)
 		is_replaced |= connection != NULL && state->writes && state->order.token != token;
 		PQfinish(connection);
 	}
-	return outcome != PGRAFT_ORDER_NONE ? outcome : was_seen && !is_replaced ? PGRAFT_ORDER_STANDS : PGRAFT_ORDER_NONE;
+	return outcome == PGRAFT_ORDER_NONE && may_stand && !is_replaced ? PGRAFT_ORDER_STANDS : outcome;
 }
 
 static void

@@ -24,10 +24,10 @@ extern const CtlCommand ctl_cmd_cancel_restore;
 /* Like ctl_archive_commits(), after a commit at which a recovery can stop. */
 extern const char *ctl_commit_and_archive(PGconn *primary, int seconds);
 
-/* Waits until the primary's archiver has passed on all commits.  Returns their last segment, or NULL after a warning. */
+/* Has the primary archive all commits.  Returns their last segment, or NULL after a warning. */
 extern const char *ctl_archive_commits(PGconn *primary, int seconds);
 
-/* Returns whether the repository has all WAL from a backup up to that segment of the primary.  Warns if not. */
+/* Returns whether the repository has all WAL from a backup up to that segment.  Warns if not. */
 extern bool ctl_repository_reaches(const CtlStanza *stanza, PGconn *primary, const char *segment);
 
 /* ---- order.c: the one order of this process ---- */
@@ -36,8 +36,8 @@ extern bool ctl_repository_reaches(const CtlStanza *stanza, PGconn *primary, con
 extern bool ctl_check_may_order(const CtlState *state, const CtlIdentity *identity);
 
 /*
- * Asks the member's server to place the order as soon as it has a majority.  `timeline` is that of the restored
- * data, or 0.  From now on SIGINT and SIGTERM set ctl_end_requested, and an exit withdraws the order.
+ * Asks the member's server to place the order as soon as it has a majority.  `timeline` is that of the
+ * restored data, or 0.  From now on signals set ctl_end_requested, and an exit withdraws the order.
  */
 extern bool ctl_begin_order(const CtlOptions *options, const CtlIdentity *identity, uint32 timeline);
 
@@ -50,8 +50,11 @@ extern PgraftOrderState ctl_order_state(const CtlState *state);
 /* Writes the request again, after the data was replaced or checked.  `saved` is as in PgraftHaEpoch. */
 extern bool ctl_renew_request(PgraftRestoreKind kind, uint32 timeline, uint32 saved);
 
-/* Cancels the order unless it was carried out, and says so.  Returns its state, which is STANDS if that is unknown. */
+/* Cancels the order unless it was carried out, and says so.  Returns its state; STANDS = unknown. */
 extern PgraftOrderState ctl_withdraw_order(void);
+
+/* Returns whether the cluster may continue with the restored data although the order was withdrawn. */
+extern bool ctl_restore_may_complete(void);
 
 /* ---- in_place.c ---- */
 
@@ -68,8 +71,11 @@ extern bool ctl_restore_member(CtlOptions *options, const CtlIdentity *identity,
 /* Waits until the order stands, and the server waits for this command.  Sets the timeline of its data. */
 extern bool ctl_await_order(const CtlOptions *options, const CtlIdentity *identity, uint32 *timeline);
 
-/* Has a primary archive its commits.  Returns 0 if that has worked, or else which members must save their data. */
+/* Has a primary archive its commits.  Returns 0, or if that fails who must save their data. */
 extern uint32 ctl_secure_commits(const CtlOptions *options, const CtlIdentity *identity);
+
+/* Prints how a member whose data was replaced can become a standby again.  A sole member cannot. */
+extern void ctl_print_way_back(const char *data_directory);
 
 /* Waits until the server is the primary.  Returns the exit code. */
 extern int	ctl_complete_restore(const CtlOptions *options);

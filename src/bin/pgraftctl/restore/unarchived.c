@@ -4,8 +4,8 @@
  *	  Has the primary archive its newest commits, before a restore deletes them on all members.
  *
  * The member that is restored may be stopped, so the primary is searched for among the members that its
- * consensus directory has recorded.  An archiver with nothing left to do proves nothing: it may be turned off,
- * or write elsewhere.  So the segments are looked up in the repository, too.
+ * consensus directory has recorded.  An archiver with nothing left to do proves nothing: it may be turned
+ * off, or write elsewhere.  So the segments are looked up in the repository, too.
  *
  * Copyright (c) 2026, pgraft contributors
  *
