@@ -32,7 +32,6 @@
 #include "pgraft/restore_policy.h"
 #include "pgraft/version.h"
 
-static bool is_restore(const PgraftRestoreRequest *request);
 static bool may_order(const PgraftRestoreInput *in);
 static bool may_complete(const PgraftRestoreInput *in);
 static bool may_go_back(const PgraftRestoreInput *in);
@@ -57,7 +56,7 @@ pgraft_order_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 	}
 
 	/* the command has ended before it replaced the data */
-	if (is_restore(request) && request->timeline == 0 && !input->is_restoring)
+	if (pgraft_is_restore_request(request) && request->timeline == 0 && !input->is_restoring)
 		return PGRAFT_RESTORE_OTHER_DATA;
 	command->kind = PGRAFT_HA_CANCEL_RESTORE;
 	command->as.cancel_restore.token = document->order.token;
@@ -83,7 +82,7 @@ pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 		return PGRAFT_RESTORE_IDLE;
 	if (request->timeline != input->wal.timeline)
 		return PGRAFT_RESTORE_OTHER_DATA;
-	if (is_restore(request) && !may_complete(input))
+	if (pgraft_is_restore_request(request) && !may_complete(input))
 		return PGRAFT_RESTORE_WAIT;
 	if (kind == PGRAFT_RESTORE_UPGRADE && document->primary != input->id)
 		return PGRAFT_RESTORE_REPLACED;
@@ -91,13 +90,6 @@ pgraft_restore_step(const PgraftRestoreInput *input, PgraftHaCommand *command)
 		return PGRAFT_RESTORE_NO_WAY_BACK;
 	fill_command(input, command);
 	return PGRAFT_RESTORE_PROPOSE;
-}
-
-/* Returns whether the request is for a restore to a point in time. */
-static bool
-is_restore(const PgraftRestoreRequest *request)
-{
-	return request->kind == PGRAFT_RESTORE_PENDING || request->kind == PGRAFT_RESTORE_READY;
 }
 
 /* Returns whether the request is READY, its order stands, and its timeline has a number of its own. */
