@@ -71,8 +71,15 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 	}
 	ctl_print_recovery(recovery);
 	ctl_warn_of_slots_at_restore(directory);
-	if (!ctl_confirm_local(options, question) || !order_and_archive(restore) || !stop_member(restore, &member))
+	if (!ctl_confirm_local(options, question) || !order_and_archive(restore))
 		return false;
+	if (!stop_member(restore, &member))
+	{
+		if (!ctl_server_is_running(directory))
+			pg_log_error_hint("Repeat the command.  To continue with this member's data instead, run: %s start -D %s",
+							  ctl_program(), ctl_shell_word(directory));
+		return false;
+	}
 	*is_ready = restore->search.primary.address != NULL;
 	if (replace_data(options, &member, recovery))
 		return ctl_flush_data(directory) &&
@@ -175,6 +182,7 @@ order_and_archive(InPlace *restore)
 {
 	PGconn	   *primary = restore->search.connection;
 	const char *segment;
+	CtlState	state;
 
 	if (!ctl_begin_order(restore->options, restore->identity, 0))
 		return false;
@@ -186,6 +194,9 @@ order_and_archive(InPlace *restore)
 	if ((segment == NULL || !ctl_repository_reaches(&restore->stanza, primary, segment)) &&
 		!accepts_loss(restore, ARCHIVER_HINT))
 		return false;
+	if (ctl_query_state(primary, CTL_SLOW_SECONDS, &state) &&
+		ctl_order_state(&state) == PGRAFT_ORDER_CANCELLED)
+		return ctl_fail("the restore was cancelled on another member");
 	hand_over(restore);
 	PQfinish(primary);
 	return true;
