@@ -224,10 +224,15 @@ take_over_possibly_archived(void)
 /*
  * Completes a segment on request, unless the server is fenced and must write nothing.  It
  * writes a record first, because PostgreSQL does not switch away from an empty segment.
+ *
+ * An archiver sleeps for a minute after a failure.  That is cut short while a restore waits for
+ * it, because no client can commit then.
  */
 void
 pgraft_ha_serve_archiver(void)
 {
+	if (pg_atomic_read_u32(&pgraft_ha_shared->restoring_member) != 0)
+		PgArchWakeup();
 	if (pgraft_ha_fenced() || pg_atomic_exchange_u32(&pgraft_ha_shared->segment_wanted, 0) == 0)
 		return;
 	(void) LogStandbySnapshot();
