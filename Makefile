@@ -196,7 +196,7 @@ help-all:
 #:   make drivers                the manual's page about drivers, tried with all of them (installs Java and PHP; needs Node.js)
 #:   make test-applications      real applications behind the proxy, against plain PostgreSQL (also installs Go and Ruby)
 #:   make test-neighbours        moves from Patroni, repmgr and pg_auto_failover; Barman, vip-manager, check_patroni (installs them)
-#:   make test-restores          30 restores to random times, among backups and failovers; SEED=... repeats a run
+#:   make test-restores          50 restores with signals, power cuts (real ones as root) and a failing archive; SEED=N RESTORES=N
 #:   make test-extensions        the fitness checks with 200 databases, PostGIS and TimescaleDB (installs them; Debian 12 lacks TimescaleDB)
 #:   make test-etcd-clients      Patroni and the tests of etcd3gw and tooz, against etcd and against the store (installs them)
 #:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"

@@ -227,6 +227,7 @@ sub users
 }
 
 # Cuts the power of the machines with these disks at once.  Afterwards the disks are as a boot finds them.
+# Without a supply, they are plain directories, and only their processes end.
 # With $commits_names, names and sizes survive without their contents, as they do every few seconds.
 sub cut
 {
@@ -239,10 +240,10 @@ sub cut
 	{
 		kill('STOP', @running);
 	}
-	request('halt', $commits_names ? FLUSH_JOURNAL : FLUSH_NOTHING, @names);
+	request('halt', $commits_names ? FLUSH_JOURNAL : FLUSH_NOTHING, @names) if is_supplied();
 	kill('KILL', keys %stopped);
 	poll(sub { my @left = users(@directories); kill('KILL', @left); !@left }) or die "processes on @names do not end\n";
-	request('replug', @names);
+	request('replug', @names) if is_supplied();
 	return;
 }
 
