@@ -22,7 +22,7 @@
 /* Comes between the two if a backup from the future has blocked the job. */
 #define PGRAFT_BACKUP_BLOCKED " future"
 
-/* While a job runs: its member and process, the Unix time of its last progress, and its timeout in seconds. */
+/* While a job runs: its member, its process, the Unix time of its last progress, its timeout in seconds. */
 #define PGRAFT_BACKUP_RUNNING_KEY "pgraft/backup/running"
 #define PGRAFT_BACKUP_RUNNING_FORMAT "%9d %9d %18lld %9d"
 
