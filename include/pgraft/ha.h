@@ -621,8 +621,8 @@ extern void pgraft_ha_note_commit(XLogRecPtr lsn);
 extern uint64 pgraft_ha_last_commit_segment(void);
 
 /*
- * Returns the age of the oldest commit that is not archived, in milliseconds, or 0 if there is none.  Returns -1
- * if this server does not archive now.
+ * Returns the age of the oldest commit that is not archived, in milliseconds, or 0 if there is none.
+ * Returns -1 if this server does not archive now.
  */
 extern int64 pgraft_ha_archive_age(void);
 
@@ -781,7 +781,8 @@ extern void pgraft_ha_replace_position(XLogRecPtr lsn, bool overwritten);
 /* ---- repository_verify.c ---- */
 /*
  * Starts "pgraftctl repository verify", with an option unless that is NULL.  The command has its own time
- * limit, and writes to the server's log unless it is quiet.  Returns its process id, or 0 after a line in the log.
+ * limit, and writes to the server's log unless it is quiet.  Returns its process id, or 0 after a
+ * line in the log.
  */
 extern pid_t pgraft_ha_spawn_repository_verify(char *option, bool is_quiet);
 

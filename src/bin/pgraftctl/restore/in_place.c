@@ -8,7 +8,7 @@
  *	the cluster has					what happens
  *	a primary						it takes the order, and archives its commits
  *	a primary that does not archive	refused, unless --allow-data-loss gives up those commits
- *	no primary						this member saves its data, and the others' follow later (completion.c)
+ *	no primary						this member saves its data; completion.c sees to the others'
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -41,10 +41,12 @@ typedef struct InPlace
 static bool prepare(InPlace *restore, CtlRecovery *recovery);
 static bool find_primary(InPlace *restore);
 static bool accepts_loss(const InPlace *restore, const char *hint);
+static bool has_own_commits(const InPlace *restore);
 static bool plan_saved_copy(InPlace *restore);
 static bool order_and_archive(InPlace *restore);
+static bool check_order_stands(const InPlace *restore);
 static void hand_over(const InPlace *restore);
-static bool await_successor(const InPlace *restore);
+static bool await_primary(const InPlace *restore, int except, CtlState *state);
 static bool stop_member(const InPlace *restore, CtlLocalMember *member);
 static bool admit(const char *directory, CtlLocalMember *member);
 static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
@@ -84,8 +86,12 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 	if (replace_data(options, &member, recovery))
 		return ctl_flush_data(directory) &&
 			ctl_renew_request(*is_ready ? PGRAFT_RESTORE_READY : PGRAFT_RESTORE_PENDING, 0, 0);
-	pg_log_error_hint("Retry the command, perhaps with an older backup.  To make this server a standby instead, run: %s rejoin --force -D %s",
-					  ctl_program(), ctl_shell_word(directory));
+	pg_log_error_hint("Retry the command, perhaps with an older backup.");
+	if (ctl_exists(directory, CTL_CONTROL_FILE) && !ctl_exists(directory, "recovery.signal"))
+		pg_log_error_hint("To continue with this member's data instead, run: %s start -D %s", ctl_program(),
+						  ctl_shell_word(directory));
+	else
+		ctl_print_way_back(directory);
 	return false;
 }
 
@@ -113,7 +119,7 @@ prepare(InPlace *restore, CtlRecovery *recovery)
 		ctl_check_member_recovers(options->data_directory, recovery) &&
 		(segment == NULL || ctl_repository_reaches(&restore->stanza, primary, segment) ||
 		 accepts_loss(restore, ARCHIVER_HINT)) &&
-		(primary != NULL || plan_saved_copy(restore));
+		((primary != NULL && !has_own_commits(restore)) || plan_saved_copy(restore));
 }
 
 /* Connects to the primary, if there is one.  Returns false if the restore must not continue. */
@@ -153,25 +159,38 @@ accepts_loss(const InPlace *restore, const char *hint)
 	return false;
 }
 
-/* Decides where the member saves its data.  A backup that was restored into it has no commits of its own. */
+/* Returns whether the member may have commits that the primary lacks, as after a forced failover. */
+static bool
+has_own_commits(const InPlace *restore)
+{
+	const char *directory = restore->identity->directory;
+
+	return ctl_must_keep_old_data(restore->options->data_directory) || pgraft_member_is_held(directory) ||
+		pgraft_member_file_exists(directory, PGRAFT_FILE_DIVERGED);
+}
+
+/* Decides where the member saves its data.  A restored backup has no commits of its own. */
 static bool
 plan_saved_copy(InPlace *restore)
 {
 	const char *directory = restore->options->data_directory;
 	const char *copy = pgraft_own_path(directory, psprintf("before-restore-%lld", (long long) time(NULL)));
+	const char *hint = restore->search.connection != NULL ? "To do without that copy, restore another member." :
+		"To do without that copy, first start a majority of the members.";
 	ControlFileData control;
 
 	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, "recovery.signal") ||
 		(ctl_read_control(directory, &control) == CTL_CONTROL_GOOD &&
-		 ctl_was_restored(directory, Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI))))
+		 ctl_was_restored(directory,
+						  Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI))))
 		return true;
 	if (!ctl_has_room_to_save(directory, copy))
 	{
 		pg_log_warning("there is no space for a copy of this member's data in \"%s\"", ctl_parent(copy));
-		return accepts_loss(restore, "First start a majority of the members, so that a primary can archive that WAL.");
+		return accepts_loss(restore, hint);
 	}
-	pg_log_warning_detail("This member's data is first saved in \"%s\".", copy);
-	pg_log_warning_hint("To do without that copy, first start a majority of the members.");
+	pg_log_warning("this member may have commits that are not archived, so its data is first saved in \"%s\"", copy);
+	pg_log_warning_hint("%s", hint);
 	restore->saved_copy = copy;
 	return true;
 }
@@ -182,7 +201,6 @@ order_and_archive(InPlace *restore)
 {
 	PGconn	   *primary = restore->search.connection;
 	const char *segment;
-	CtlState	state;
 
 	if (!ctl_begin_order(restore->options, restore->identity, 0))
 		return false;
@@ -194,12 +212,21 @@ order_and_archive(InPlace *restore)
 	if ((segment == NULL || !ctl_repository_reaches(&restore->stanza, primary, segment)) &&
 		!accepts_loss(restore, ARCHIVER_HINT))
 		return false;
-	if (ctl_query_state(primary, CTL_SLOW_SECONDS, &state) &&
-		ctl_order_state(&state) == PGRAFT_ORDER_CANCELLED)
-		return ctl_fail("the restore was cancelled on another member");
 	hand_over(restore);
 	PQfinish(primary);
-	return true;
+	return !ctl_end_requested && check_order_stands(restore);
+}
+
+/* Checks that nobody has cancelled the order, because clients could have committed since. */
+static bool
+check_order_stands(const InPlace *restore)
+{
+	CtlState	state;
+
+	if (!await_primary(restore, 0, &state))
+		return !ctl_end_requested && ctl_fail("the cluster has lost its primary, so the restore is cancelled");
+	return ctl_order_state(&state) == PGRAFT_ORDER_STANDS ||
+		ctl_fail("the restore was cancelled on another member");
 }
 
 /*
@@ -211,6 +238,7 @@ hand_over(const InPlace *restore)
 {
 	PGconn	   *primary = restore->search.connection;
 	const CtlState *state = &restore->search.primary.state;
+	CtlState	successor;
 	PGresult   *result;
 
 	if (ctl_number_of(state->node) != restore->identity->node_id || ctl_count_items(state->ids) < 2)
@@ -219,17 +247,17 @@ hand_over(const InPlace *restore)
 	result = ctl_try_query(primary, "SELECT pgraft_switchover()", 0, NULL, CTL_COMMAND_SECONDS);
 
 	/* the demotion may end this session before the answer */
-	if (!ctl_has_state(result, "55") && await_successor(restore))
+	if (!ctl_has_state(result, "55") && await_primary(restore, restore->identity->node_id, &successor))
 		return;
 	pg_log_warning("could not switch over, so a cancellation may not bring back the newest commits");
 	pg_log_warning_detail("They are archived, so another restore can.");
 }
 
-/* Returns whether another member becomes the primary soon. */
+/* Waits a while for a primary other than member `except`, and sets *state.  Returns whether there is one. */
 static bool
-await_successor(const InPlace *restore)
+await_primary(const InPlace *restore, int except, CtlState *state)
 {
-	CtlWait		wait = ctl_begin_wait("the switchover", CTL_SECONDS(CTL_LONG_SECONDS), CTL_SLOW_POLL_MS);
+	CtlWait		wait = ctl_begin_wait("a primary", CTL_SECONDS(CTL_LONG_SECONDS), CTL_SLOW_POLL_MS);
 
 	do
 	{
@@ -239,7 +267,8 @@ await_successor(const InPlace *restore)
 		search.need = CTL_NEEDS_SESSION;
 		is_found = ctl_search_primary(&search) == CTL_PRIMARY_FOUND;
 		PQfinish(search.connection);
-		if (is_found && ctl_number_of(search.primary.state.node) != restore->identity->node_id)
+		*state = search.primary.state;
+		if (is_found && ctl_number_of(state->node) != except)
 			return true;
 	} while (ctl_keep_waiting(&wait));
 	return false;
@@ -258,7 +287,8 @@ stop_member(const InPlace *restore, CtlLocalMember *member)
 		return ctl_fail("the server in \"%s\" was started again", directory);
 	if (restore->saved_copy != NULL)
 		ctl_progress("Keeping this member's data in \"%s\" ...\n", restore->saved_copy);
-	return (restore->saved_copy == NULL || ctl_save_data(directory, restore->saved_copy)) && !ctl_end_requested &&
+	return (restore->saved_copy == NULL || ctl_save_data(directory, restore->saved_copy)) &&
+		!ctl_end_requested &&
 		ctl_remove_file(pgraft_member_file_path(member->identity.directory, PGRAFT_FILE_CHECKSUM_FAILED));
 }
 
