@@ -4,7 +4,8 @@
  *	  Finds out whether an archive_command is sure to fail, without running it.
  *
  * It reads the command as the shell would, but only as far as it is plain: words, quotes, redirections, "&&", "|"
- * and ";".  Whatever it does not understand counts as working, so that it never invents a fault.
+ * and ";".  Only what follows the last ";" decides.  Whatever it does not understand counts as working, so that
+ * it never invents a fault.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -48,6 +49,7 @@ typedef struct Command
 } Command;
 
 static const char *skip_test_of_duplicate(const char *text);
+static bool decides_status(const char *rest);
 static const char *read_command(const char *text, Command *command);
 static const char *read_word(const char *text, char *word);
 static PgraftArchiverFault check_programs(const Command *command, char *subject);
@@ -74,16 +76,16 @@ pgraft_check_archive_command(const char *text, char *subject)
 	{
 		bool		copies = is_one_of(" cp mv ", base_name(command.words[0]));
 
-		if (!is_one_of(TESTS, command.words[0]))
+		if (!is_one_of(TESTS, command.words[0]) && decides_status(text))
 		{
 			fault = check_programs(&command, subject);
 
 			/* an earlier program may mount or create the directory */
 			if (is_first_program && fault == PGRAFT_ARCHIVER_WORKS)
 				fault = check_destination(copies ? command.words[command.n - 1] : command.output, subject);
-			is_first_program = false;
 		}
-		if (strncmp(text, "&&", 2) == 0 && strpbrk(text, ";\n") == NULL)
+		is_first_program &= is_one_of(TESTS, command.words[0]);
+		if (strncmp(text, "&&", 2) == 0)
 			text += 2;
 		else if (*text == ';' || *text == '|')
 			text++;
@@ -102,6 +104,16 @@ skip_test_of_duplicate(const char *text)
 
 	(void) sscanf(text, " if test -%*1[ef] %*[^% ]%%f; then%n", &length);
 	return length > 0 && branch != NULL && strstr(text + length, "if ") == NULL ? branch + strlen("; else ") : text;
+}
+
+/* Returns whether the failure of a command counts, given the text after it. */
+static bool
+decides_status(const char *rest)
+{
+	const char *next = rest + strcspn(rest, ";\n");
+
+	next += strspn(next, BLANKS ";\n");
+	return (rest[0] != '&' || rest[1] == '&') && (*next == '\0' || strcmp(next, "fi") == 0);
 }
 
 /* Reads a simple command, and returns the text after it, or NULL if it is not plain. */

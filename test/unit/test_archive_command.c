@@ -43,7 +43,8 @@ static const struct
 	{"'./with blanks' %p", PGRAFT_ARCHIVER_NO_PROGRAM, "./with blanks"},
 	{"test ! -f wal/%f && ./absent %p 2>&1", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
 	{"cat <%p | ./absent", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
-	{"./absent %p; true", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
+	{"./absent %p; ", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
+	{"./plain && ./good; ./absent %p", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
 	{"A=b/c env B=$HOME timeout 60 nice ./absent %p", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
 	{"/bin/sh ./absent %p", PGRAFT_ARCHIVER_NO_PROGRAM, "./absent"},
 	{"./plain %p", PGRAFT_ARCHIVER_NOT_EXECUTABLE, "./plain"},
@@ -62,7 +63,8 @@ static const char *const may_work[] = {
 	"cd wal && ../good %p", ". ./plain && function_of_it %p", "PATH=/opt/bin; tool %p", "A=b PATH=/opt/bin tool %p",
 	"A=b PATH=/opt/bin; tool %p", "$TOOL %p", "~/tool %p", "(./absent)", "{ ./good; }", "./good # && ./absent",
 	"if test -x ./absent; then ./absent; fi", "timeout -s KILL 5 ./good", "./good 'a && ./absent'", "./good 'open",
-	"exit 0; ./absent"
+	"exit 0; ./absent", "./absent %f; cp %p wal/%f", "./absent %f & cp %p wal/%f", "./good; cp %p new/%f",
+	"cp %p gone/%f && ./absent; ./good"
 };
 
 int
