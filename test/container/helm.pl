@@ -269,6 +269,8 @@ sub restore_tests
 	must(qw(kubectl patch configmap pgraft-state -n proofs -p), '{"data": {"default-restore-test": "weekly"}}');
 	is($schedule->(), '0 6 * * 0', 'an upgrade keeps the test of a cluster that this chart has created');
 	is($schedule->('none'), '', 'it can be turned off');
+	push @release, qw(--set members.count=1);
+	is($schedule->(), '', 'a cluster without a standby has none');
 	must(qw(helm uninstall pgraft -n proofs));
 	return;
 }

@@ -386,6 +386,7 @@ test_restore_tests(void)
 
 	ok(strstr(plan_of(EXAMPLE, "db1", false), "OnCalendar=Sun 06:00\n") != NULL, "a new cluster has a weekly restore test");
 	ok(ctl_test_schedule(plain, ctl_next_manifest(fresh, plain, "x")) != NULL, "its later bundles keep the test");
+	ok(ctl_test_schedule(ctl_parse_spec(SINGLE), fresh) == NULL, "a cluster without a standby has none");
 	ok(ctl_test_schedule(plain, old) == NULL && ctl_test_schedule(plain, ctl_next_manifest(old, plain, "x")) == NULL,
 	   "a cluster of release 1.6 gets no restore test unasked");
 	is_text(ctl_test_schedule(ctl_parse_spec(EXAMPLE "backup.restore_test_schedule = 'Sat 01:00'"), old), "Sat 01:00",
@@ -396,6 +397,18 @@ test_restore_tests(void)
 	   "there is no test if it is turned off, without backups, or on a witness");
 	ok(strstr(plan_of(EXAMPLE "backup.restore_test_directory = '/a $b 5%'", "db1", false), " --directory \"/a $$b 5%%\"\n") != NULL,
 	   "the test's directory is one word of the unit");
+}
+
+static void
+test_backup_server(void)
+{
+	const char *spec = "cluster = shop\nmembers = 'db1=10.0.0.1, db2=db2.example.com'\nbackup.path = /b\n"
+		"backup.from_standby = on\n";
+
+	ok(strstr(plan_of(spec, "db1", false), "tls-server-address=10.0.0.1\n") != NULL,
+	   "pgBackRest's server listens on the member's address");
+	ok(strstr(plan_of(spec, "db2", false), "tls-server-address=*\n") != NULL,
+	   "it listens on all addresses if that is a name, which may stand for loopback there");
 }
 
 static void
@@ -443,6 +456,7 @@ main(int argc, char **argv)
 	test_proxy();
 	test_pool_mode_choice();
 	test_restore_tests();
+	test_backup_server();
 	test_shared_state();
 	return tap_done();
 }

@@ -25,7 +25,7 @@ spec:
 {{- /* Argo CD cannot look up the cluster's origin.  Its Job then finds that the setup has not turned the tests on. */}}
 {{- $state := lookup "v1" "ConfigMap" .Release.Namespace (print (include "pgraft.name" .) "-state") }}
 {{- $isNew := or (not $state) (hasKey ($state.data | default dict) "default-restore-test") }}
-{{- $testSchedule := .Values.backup.restoreTestSchedule | default (ternary "0 6 * * 0" "none" $isNew) }}
+{{- $testSchedule := .Values.backup.restoreTestSchedule | default (ternary "0 6 * * 0" "none" (and $isNew (gt (int .Values.members.count) 1))) }}
 {{- if ne $testSchedule "none" }}
 ---
 apiVersion: batch/v1

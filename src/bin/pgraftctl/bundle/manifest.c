@@ -104,12 +104,17 @@ const char *
 ctl_test_schedule(const CtlSpec *spec, const char *manifest)
 {
 	const char *given = ctl_spec_get(spec, "backup.restore_test_schedule");
+	int			n_data_members = 0;
 
 	if (!ctl_spec_has_backups(spec))
 		return NULL;
 	if (given != NULL)
 		return strcmp(given, "none") != 0 ? given : NULL;
-	return ctl_conf_get(manifest, DEFAULT_RESTORE_TEST) != NULL ? "Sun 06:00" : NULL;
+
+	/* only a standby runs the test */
+	for (int i = 0; i < spec->n_machines; i++)
+		n_data_members += !spec->machines[i].is_witness;
+	return n_data_members > 1 && ctl_conf_get(manifest, DEFAULT_RESTORE_TEST) != NULL ? "Sun 06:00" : NULL;
 }
 
 /* The manifest tells it on a machine that is rebuilt or restored, and the unit with any bundle. */

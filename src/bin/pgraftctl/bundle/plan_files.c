@@ -31,6 +31,7 @@ typedef struct Source
 } Source;
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
+static const char *backup_address(const char *address);
 static const char *backup_clients(const CtlSpec *spec);
 static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
 static const char *quote_for_unit(const char *path);
@@ -138,6 +139,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "server_cas", ctl_needs_part(bundle, CTL_PART_SERVER_CA) ? CTL_SERVER_CAS : CTL_MEMBER_CERTIFICATES "/ca.crt");
 	ctl_put_setting(&values, "backup_options", has_backups ?
 					ctl_plan_remaining_options(bundle, host->own_backup_options != NULL ? host->own_backup_options : "") : NULL);
+	ctl_put_setting(&values, "backup_address", backup_address(bundle->self->address));
 	ctl_put_setting(&values, "backup_clients", backup_clients(spec));
 	ctl_put_setting(&values, "data_directory", host->data_directory);
 	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
@@ -146,6 +148,15 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "router_id", router_id(spec));
 	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
+}
+
+/* Returns where pgBackRest's server listens.  Debian maps a machine's own name to a loopback address. */
+static const char *
+backup_address(const char *address)
+{
+	unsigned char bytes[16];
+
+	return ctl_parse_address(address, bytes) != 0 ? address : "*";
 }
 
 /* Returns the lines with which pgBackRest's server admits the data members. */
