@@ -134,7 +134,7 @@ static const PgraftHealthRule rules[] = {
 	{.code = PGRAFT_CODE_RESTORE_ORDERED, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "An operator has ordered a restore to a point in time.  No client can commit until it ends.",
 		.detail = "No client can commit, because $N is restoring the cluster to an earlier time.",
-		.hint = "If \"pgraftctl restore\" has ended there or that machine is lost, run \"pgraftctl cancel-restore\" on any member.",
+		.hint = "Wait until the restore ends.  To keep the present data, or if that member stays down, run \"pgraftctl cancel-restore\" on any member.",
 	},
 	{.code = PGRAFT_CODE_NO_PRIMARY, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "No primary has been chosen yet, or the chosen one has not been promoted yet.",

@@ -87,11 +87,7 @@ restore_backup(CtlOptions *options, const CtlIdentity *identity)
 	if (!ctl_restore_member(options, identity,
 							"This restores {server}, and all members lose each transaction after the target.  Continue?",
 							&recovery, &is_ready))
-	{
-		if (ctl_end_requested)
-			pg_log_error("the restore was cancelled, and the other members keep their data");
 		return CTL_FAILED;
-	}
 	ctl_progress("Replaying the archive ...\n");
 	if (recover_to_target(&patient))
 		return is_ready || make_ready(options, identity, true) ? take_over(options) : give_up(options);
@@ -204,7 +200,7 @@ give_up(const CtlOptions *options)
 	}
 	if (is_cancelled)
 	{
-		if (ctl_has_supervisor_lock() && ctl_server_is_running(directory))
+		if (ctl_has_supervisor_lock() && ctl_server_is_running(directory) && !ctl_vote_may_be_needed())
 			(void) ctl_stop_server(directory);
 		pg_log_error("the restore was cancelled, and the other members keep their data");
 		pg_log_error_hint("Repeat the command, with the same or another target.");

@@ -74,9 +74,11 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 	ctl_print_recovery(recovery);
 	ctl_warn_of_slots_at_restore(directory);
 	if (!ctl_confirm_local(options, question) || !order_and_archive(restore))
-		return false;
+		return ctl_end_requested && ctl_fail("the restore was cancelled");
 	if (!stop_member(restore, &member))
 	{
+		if (ctl_end_requested)
+			pg_log_error("the restore was cancelled");
 		if (!ctl_server_is_running(directory))
 			pg_log_error_hint("Repeat the command.  To continue with this member's data instead, run: %s start -D %s",
 							  ctl_program(), ctl_shell_word(directory));
@@ -86,7 +88,10 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 	if (replace_data(options, &member, recovery))
 		return ctl_flush_data(directory) &&
 			ctl_renew_request(*is_ready ? PGRAFT_RESTORE_READY : PGRAFT_RESTORE_PENDING, 0, 0);
-	pg_log_error_hint("Retry the command, perhaps with an older backup.");
+	if (ctl_end_requested)
+		pg_log_error("the restore was cancelled, and the other members keep their data");
+	pg_log_error_hint(ctl_end_requested ? "Repeat the command, with the same or another target." :
+					  "Retry the command, perhaps with an older backup.");
 	if (ctl_exists(directory, CTL_CONTROL_FILE) && !ctl_exists(directory, "recovery.signal"))
 		pg_log_error_hint("To continue with this member's data instead, run: %s start -D %s", ctl_program(),
 						  ctl_shell_word(directory));

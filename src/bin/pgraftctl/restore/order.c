@@ -24,6 +24,7 @@
 
 #include "cli/cli.h"
 #include "restore/order.h"
+#include "server/server.h"
 
 #define WITHDRAW_SECONDS 20		/* enough for an election */
 
@@ -207,9 +208,19 @@ ctl_withdraw_order(void)
 	else if (state == PGRAFT_ORDER_STANDS)
 	{
 		pg_log_warning("the restore may still be ordered, and no client can commit then");
+		if (ctl_vote_may_be_needed() && !ctl_server_is_running(given.data_directory))
+			pg_log_warning_detail("Without a witness, the other member has no majority until this one runs again.  That also ends the order.");
 		pg_log_warning_hint("Run on any member that has a majority: %s cancel-restore", ctl_program());
 	}
 	return outcome = state;
+}
+
+bool
+ctl_vote_may_be_needed(void)
+{
+	PgraftEndpoints list;
+
+	return ctl_read_endpoints(member.directory, &list) == PGRAFT_STATE_FILE_GOOD && list.n == 2;
 }
 
 bool

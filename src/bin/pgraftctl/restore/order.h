@@ -53,6 +53,9 @@ extern bool ctl_renew_request(PgraftRestoreKind kind, uint32 timeline, uint32 sa
 /* Cancels the order unless it was carried out, and says so.  Returns its state; STANDS = unknown. */
 extern PgraftOrderState ctl_withdraw_order(void);
 
+/* Returns whether there is only one other data member.  Without a witness, that has no majority by itself. */
+extern bool ctl_vote_may_be_needed(void);
+
 /* Returns whether the cluster may continue with the restored data although the order was withdrawn. */
 extern bool ctl_restore_may_complete(void);
 

@@ -438,7 +438,8 @@ ctl_restore_files(const CtlRecovery *recovery, const char *directory, bool allow
 	fflush(stdout);
 	if (ctl_run_child(&child, ctl_more_arguments(ctl_pgbackrest(0, CTL_WORDS("restore", "--log-level-console=info")), options)) == 0)
 		return true;
-	pg_log_error("could not restore the backup");
+	if (!ctl_end_requested)
+		pg_log_error("could not restore the backup");
 	if (child.code == CHECKSUM_ERROR && !allows_loss && refuses_damaged_pages())
 		pg_log_error_hint("Choose an older backup.  To restore pages with invalid checksums as they are, add --allow-data-loss.");
 	return false;

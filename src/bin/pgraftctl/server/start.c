@@ -170,6 +170,8 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 			(void) ctl_wait_for_job(unit, timeout_seconds);
 		return CTL_OK;
 	}
+	if (ctl_end_requested)
+		return CTL_FAILED;
 	if (ctl_server_pid(data_directory) == postmaster && ctl_server_is_running(data_directory))
 		pg_log_error("could not start the server in \"%s\" in time, but it continues to start", data_directory);
 	else
