@@ -7,6 +7,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IPC::Run ();
 use PgraftBackups;
 use PgraftCtl;
 use PgraftManual ();
@@ -119,9 +120,11 @@ sub dropped_database
 	my $has_old = sub { join('', run_command([ qw(psql -XAtq -p 5499 -d old -h), $scratch, '-c', 'SELECT 1' ])) };
 	my $time = next_second(1);
 
-	sql('DROP DATABASE old');
+	my $within = drop_around_commits();
 	my (undef, $list) = pgraftctl(qw(drops -D), $data{1}, '--since', $time);
 	my ($xid) = $list =~ /\Atime.*\n\S+ \S+ +(\d+) .* the database\nFor/ or diag($list);
+	refused([ qw(scratch open), $scratch, '-D', $data{1}, '--target-time', $within ],
+		1, qr/lies within a DROP DATABASE.*use: --target-xid $xid /s, 'a time within the DROP, after another commit');
 	for my $target ([ '--target-time', $time ], [ '--target-xid', $xid ])
 	{
 		opened("a target before DROP DATABASE, by $target->[0]", @$target);
@@ -130,6 +133,24 @@ sub dropped_database
 	is(scratch_query($scratch, "SELECT current_setting('timezone'), current_setting('lc_monetary'), current_setting('shop.tenant')"),
 		'Asia/Tokyo|C.utf8|north', 'the scratch server shows values as the cluster does');
 	return;
+}
+
+# Holds DROP DATABASE at its checkpoint while another transaction commits.  Returns a time after that commit.
+sub drop_around_commits
+{
+	my $checkpointer = sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'");
+
+	kill('STOP', $checkpointer) or die "could not stop the checkpointer: $!";
+	my $drop = IPC::Run::start([ qw(psql -Xq -d postgres -h), $sockets, '-p', $port{1}, '-c', 'DROP DATABASE old' ]);
+	my $time = eval {
+		$cluster->wait_until('the DROP waits',
+			sub { sql("SELECT count(*) FROM pg_stat_activity WHERE query ~ '^DROP DATABASE' AND wait_event ~ '^Checkpoint'") });
+		sql('CREATE TABLE meanwhile ()');
+		sql('SELECT clock_timestamp()');
+	};
+	kill('CONT', $checkpointer);
+	$drop->finish or die 'could not drop the database';
+	return $time // die 'could not commit during the DROP';
 }
 
 sub member

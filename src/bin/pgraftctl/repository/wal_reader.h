@@ -97,6 +97,10 @@ typedef struct CtlWalRecord
 	const char *name;			/* of a restore point */
 	int			last_origin;	/* the highest replication origin so far */
 
+	/* the oldest DROP DATABASE that is known to be running, or 0 */
+	uint64		open_drop_lsn;
+	uint32		open_drop_xid;
+
 	/* of the end of a transaction */
 	uint32		xid;
 	const char *subxids;		/* see ctl_subtransaction() */

@@ -42,6 +42,7 @@ typedef struct Bytes
 	size_t		length;
 } Bytes;
 
+static void note_open_drop(const CtlDecoder *decoder, CtlWalRecord *record);
 static Bytes find_main_data(const XLogRecord *header, CtlSharedRow *row, uint16 *origin);
 static void decode_transaction_end(CtlDecoder *decoder, Bytes data, uint8 info, CtlWalRecord *record);
 static void decode_shared_change(CtlDecoder *decoder, Bytes data, uint8 info, CtlSharedRow row,
@@ -75,6 +76,8 @@ ctl_decode_record(CtlDecoder *decoder, const char *bytes, uint64 lsn)
 		record.time = take_time(&data);
 		record.name = pnstrdup(data.at, data.length);
 	}
+	else if (header->xl_rmid == RM_XLOG_ID && (info == XLOG_CHECKPOINT_SHUTDOWN || info == XLOG_END_OF_RECOVERY))
+		decoder->n_drops = 0;	/* a crash ends transactions without a record */
 	else if (header->xl_rmid == RM_HEAP_ID && row.file != 0)
 		decode_shared_change(decoder, data, info & HEAP_OPMASK, row, &record);
 	else if (header->xl_rmid == RM_DBASE_ID && info == DBASE_DROP && record.xid != 0)
@@ -91,7 +94,23 @@ ctl_decode_record(CtlDecoder *decoder, const char *bytes, uint64 lsn)
 	/* the last id stands for none */
 	record.last_origin = decoder->last_origin = Max(decoder->last_origin, origin != PG_UINT16_MAX ? origin :
 													0);
+	note_open_drop(decoder, &record);
 	return record;
+}
+
+static void
+note_open_drop(const CtlDecoder *decoder, CtlWalRecord *record)
+{
+	for (int i = 0; i < decoder->n_drops; i++)
+	{
+		const CtlDatabaseDrop *drop = &decoder->drops[i];
+
+		if (drop->xid != 0 && (record->open_drop_xid == 0 || drop->lsn < record->open_drop_lsn))
+		{
+			record->open_drop_lsn = drop->lsn;
+			record->open_drop_xid = drop->xid;
+		}
+	}
 }
 
 /* Returns the data that ends a record.  Sets the file and the block if it changes a shared catalog. */

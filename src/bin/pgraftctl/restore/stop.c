@@ -5,7 +5,8 @@
  *
  * Transaction ids and positions recur on each timeline after a restore, and names whenever a script runs
  * again.  PostgreSQL would take the first one that it meets.  So the search refuses what it finds twice,
- * and the recovery gets the position.
+ * and the recovery gets the position.  It reads a history backwards, one backup at a time, and ends with the
+ * first match.  So if a backup lies between two restore points of one name, the newer point wins.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,6 +22,9 @@
 #include "restore/restore.h"
 
 #define NOWHERE PG_UINT64_MAX
+
+/* DROP DATABASE is recognized by its second record, which follows its mark after one flush of the WAL. */
+#define DROP_LOOKAHEAD_BYTES (4 * 1024 * 1024)
 
 /* A record that fits the target. */
 typedef struct Match
@@ -53,6 +57,9 @@ typedef struct Approach
 	uint64		too_early;		/* a later record that must not be replayed */
 	uint64		stop;
 	int			last_origin;
+	uint64		last_mark;		/* of what may be a DROP DATABASE */
+	uint64		drop_lsn;		/* of one that is running at the stop, or 0 */
+	uint32		drop_xid;
 } Approach;
 
 static bool search_timelines(Search *search);
@@ -65,6 +72,7 @@ static void report_matches(const Search *search);
 static CtlReadResult approach_target(const CtlRecovery *recovery, uint64 from, Approach *approach,
 									 const char **segment);
 static bool visit_in_approach(void *arg, const CtlWalRecord *record);
+static bool visit_after_stop(Approach *approach, const CtlWalRecord *record);
 static bool accept_stop(CtlRecovery *recovery, const Approach *approach);
 static bool visit_until_commit(void *arg, const CtlWalRecord *record);
 
@@ -315,13 +323,15 @@ approach_target(const CtlRecovery *recovery, uint64 from, Approach *approach, co
 {
 	const CtlTarget *target = &recovery->target;
 	const char *fraction = target->time != NULL ? strchr(target->time, '.') : NULL;
+	CtlReadResult result;
 
 	memset(approach, 0, sizeof(*approach));
 	approach->lsn = recovery->stop.lsn;
 	approach->time = target->seconds * USECS_PER_SEC - target->excludes_time;
 	if (fraction != NULL)
 		approach->time += (int64) (strtod(psprintf("%.*se6", (int) strcspn(fraction, "+"), fraction), NULL) + 0.5);
-	return ctl_read_wal(&recovery->wal, from, visit_in_approach, approach, segment);
+	result = ctl_read_wal(&recovery->wal, from, visit_in_approach, approach, segment);
+	return approach->stop != 0 && result != CTL_WAL_IS_UNREADABLE ? CTL_WAL_CONTINUES : result;
 }
 
 /* Stops where PostgreSQL does: for a time, at the first transaction that has ended after it. */
@@ -332,12 +342,18 @@ visit_in_approach(void *arg, const CtlWalRecord *record)
 	bool		is_end = record->kind == CTL_RECORD_COMMIT || record->kind == CTL_RECORD_ABORT;
 	bool		is_later = approach->lsn != 0 ? record->lsn >= approach->lsn : record->time > approach->time;
 
+	if (approach->stop != 0)
+		return visit_after_stop(approach, record);
 	if (is_later && (is_end || approach->lsn != 0))
 	{
 		approach->stop = record->lsn;
 		approach->last_origin = record->last_origin;
-		return false;
+		approach->drop_lsn = record->drop_lsn;
+		approach->drop_xid = record->xid;
+		return approach->lsn == 0 && visit_after_stop(approach, record);
 	}
+	if (record->kind == CTL_RECORD_DATABASE_DROP)
+		approach->last_mark = record->lsn;
 	if (is_end)
 		approach->last = *record;
 	if (is_end || (record->kind == CTL_RECORD_PREPARE && !is_later))
@@ -348,18 +364,41 @@ visit_in_approach(void *arg, const CtlWalRecord *record)
 	return true;
 }
 
+/* Looks for a DROP DATABASE that has begun before the stop, and had not ended there. */
+static bool
+visit_after_stop(Approach *approach, const CtlWalRecord *record)
+{
+	if (record->open_drop_xid != 0 &&
+		record->open_drop_lsn < (approach->drop_lsn != 0 ? approach->drop_lsn : approach->stop))
+	{
+		approach->drop_lsn = record->open_drop_lsn;
+		approach->drop_xid = record->open_drop_xid;
+	}
+	return approach->last_mark != 0 && record->lsn < approach->last_mark + DROP_LOOKAHEAD_BYTES;
+}
+
 /* Checks the stop for a time.  Moves it before anything later that takes effect without a commit. */
 static bool
 accept_stop(CtlRecovery *recovery, const Approach *approach)
 {
+	bool		moves = approach->too_early >= recovery->backup->stop_lsn;
+
 	if (approach->stop < recovery->backup->stop_lsn)
 	{
 		pg_log_error("backup %s ended after the target", recovery->backup->label);
 		pg_log_error_hint("Choose an older one from \"pgbackrest info\".");
 		return false;
 	}
+	if (approach->drop_lsn != 0 && approach->drop_lsn < (moves ? approach->too_early : approach->stop))
+	{
+		pg_log_error("the target lies within a DROP DATABASE, so that database would be invalid");
+		pg_log_error_hint("To stop before the command, use: --target-xid %u --target-timeline %u",
+						  approach->drop_xid, recovery->timeline);
+		pg_log_error_hint("To stop after it, also add --target-inclusive.");
+		return false;
+	}
 	recovery->stop.is_reached = true;
-	if (approach->too_early >= recovery->backup->stop_lsn)
+	if (moves)
 		recovery->stop.lsn = approach->too_early;
 	return true;
 }
