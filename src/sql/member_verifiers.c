@@ -7,6 +7,9 @@
  * password of such a role is recorded, under a key that no client can name.  pgraftctl reads the records by a
  * setting, because the restored data may have the SQL objects of an older release.
  *
+ * A change can miss its record, for example under an older release.  So a record also lists the verifiers
+ * that it has replaced, and takes the place of no other.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -22,6 +25,7 @@
 #include "commands/user.h"
 #include "miscadmin.h"
 #include "parser/scansup.h"
+#include "port/pg_crc32c.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
 #include "utils/json.h"
@@ -33,19 +37,29 @@
 
 #include "kv_support.h"
 
-/* The name of the role follows.  Snapshots contain these keys, so their format never changes. */
+/*
+ * The name of the role follows.  The value is the verifier, and the fingerprint of each earlier one.
+ * Snapshots contain these keys, so their format never changes.
+ */
 #define VERIFIERS PGRAFT_OWN_KEYS "V"
+
+typedef struct Change
+{
+	const char *role;
+	const char *old_verifier;	/* or NULL */
+} Change;
 
 static void note_password(const char *role, const char *password, PasswordType type, Datum valid_until,
 						  bool is_unlimited);
 static void at_transaction_end(XactEvent event, void *arg);
-static void record_verifier(const char *role);
+static void record_verifier(const char *role, const char *old_verifier);
+static const char *fingerprint(const char *verifier);
 static char *read_verifier(const char *role);
 static const char *recorded_verifier(const char *role);
 static const char *show_verifiers(void);
 
 static check_password_hook_type previous_check = NULL;
-static List *changed_roles = NIL;	/* names, in this transaction */
+static List *changed_roles = NIL;	/* Change, in this transaction */
 static char *unused_setting = NULL;
 
 void
@@ -69,6 +83,7 @@ note_password(const char *role, const char *password, PasswordType type, Datum v
 			  bool is_unlimited)
 {
 	MemoryContext context;
+	Change	   *change;
 
 	if (previous_check != NULL)
 		previous_check(role, password, type, valid_until, is_unlimited);
@@ -76,7 +91,9 @@ note_password(const char *role, const char *password, PasswordType type, Datum v
 		strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) != 0)
 		return;
 	context = MemoryContextSwitchTo(TopTransactionContext);
-	changed_roles = lappend(changed_roles, pstrdup(role));
+	change = palloc(sizeof(Change));
+	*change = (Change) {pstrdup(role), read_verifier(role)};
+	changed_roles = lappend(changed_roles, change);
 	MemoryContextSwitchTo(context);
 }
 
@@ -92,16 +109,23 @@ at_transaction_end(XactEvent event, void *arg)
 		return;
 	CommandCounterIncrement();
 	foreach(cell, roles)
-		record_verifier(lfirst(cell));
+	{
+		const Change *change = lfirst(cell);
+
+		record_verifier(change->role, change->old_verifier);
+	}
 }
 
 /* Records a role's verifier.  A store that is full or has no leader must not keep a member from its login. */
 static void
-record_verifier(const char *role)
+record_verifier(const char *role, const char *old_verifier)
 {
 	MemoryContext context = CurrentMemoryContext;
 	const char *key = psprintf(VERIFIERS "%s", role);
 	const char *verifier = read_verifier(role);
+	const char *recorded;
+	const char *value;
+	size_t		length;
 	PgraftItem	item = {.flags = PGRAFT_ITEM_PUT, .key = pgraft_text(key, strlen(key))};
 	PgraftStoreCommand change = {.kind = PGRAFT_STORE_WRITE, .n_items = 1, .items = &item};
 	PgraftStatus status;
@@ -109,9 +133,16 @@ record_verifier(const char *role)
 	uint32		holdoff = InterruptHoldoffCount;
 
 	pgraft_read_status(&status);
-	if (verifier == NULL || !status.store_loaded || strcmp(verifier, recorded_verifier(role)) == 0)
+	if (verifier == NULL || !status.store_loaded)
 		return;
-	item.value = pgraft_text(verifier, strlen(verifier));
+	recorded = recorded_verifier(role);
+	length = strcspn(recorded, " ");
+	if (strcmp(verifier, pnstrdup(recorded, length)) == 0)
+		return;
+	value = psprintf("%s%s%s", verifier, fingerprint(old_verifier), recorded + length);
+	if (length > 0 && strstr(value, fingerprint(pnstrdup(recorded, length))) == NULL)
+		value = psprintf("%s%s", value, fingerprint(pnstrdup(recorded, length)));
+	item.value = pgraft_text(value, strlen(value));
 	PG_TRY();
 	{
 		(void) pgraft_change_store(&change, &revision);
@@ -131,6 +162,19 @@ record_verifier(const char *role)
 				 errdetail("After a restore to a point in time, that member may need a new password.")));
 	}
 	PG_END_TRY();
+}
+
+/* Returns a space and the checksum of a verifier, or "" for NULL. */
+static const char *
+fingerprint(const char *verifier)
+{
+	pg_crc32c	checksum;
+
+	if (verifier == NULL)
+		return "";
+	INIT_CRC32C(checksum);
+	COMP_CRC32C(checksum, verifier, strlen(verifier));
+	return psprintf(" %08X", checksum);
 }
 
 /* Returns the verifier of a role that may replicate, or NULL. */
@@ -161,7 +205,7 @@ recorded_verifier(const char *role)
 	return pgraft_kv_lookup(key, strlen(key), &entry) ? entry.value : "";
 }
 
-/* Returns a JSON object with the members' roles whose records differ from the catalog. */
+/* Returns a JSON object with the members' roles that have no verifier, or one that was replaced. */
 static const char *
 show_verifiers(void)
 {
@@ -183,12 +227,12 @@ show_verifiers(void)
 		truncate_identifier(role, (int) strlen(role), false);
 		recorded = recorded_verifier(role);
 		present = read_verifier(role);
-		if (recorded[0] == '\0' || (present != NULL && strcmp(present, recorded) == 0))
+		if (recorded[0] == '\0' || (present != NULL && strstr(recorded, fingerprint(present)) == NULL))
 			continue;
 		appendStringInfoString(&json, json.len > 0 ? ", " : "");
 		escape_json(&json, role);
 		appendStringInfoString(&json, ": ");
-		escape_json(&json, recorded);
+		escape_json(&json, pnstrdup(recorded, strcspn(recorded, " ")));
 	}
 	return psprintf("{%s}", json.data);
 }

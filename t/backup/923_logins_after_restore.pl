@@ -39,8 +39,11 @@ for my $id (2, 3)
 }
 $cluster->wait_ok('both members stream', sub { $cluster->wait_stable(primary => 1, standbys => [ 2, 3 ]) });
 
+# As under an older release, this change is not recorded.
+$cluster->query(1, "UPDATE pg_authid SET rolpassword = 'md5' || md5('newer') WHERE rolname = 'pgraft_node3'");
+is($cluster->query(1, 'SHOW pgraft.member_verifiers'), '{}', 'a record does not replace a password that it has not seen');
 $cluster->query(1, 'SET application_name = pgraftctl; ALTER ROLE pgraft_node3 PASSWORD NULL');
-like($cluster->query(1, 'SHOW pgraft.member_verifiers'), qr/^\{"pgraft_node3": "SCRAM[^"]+"\}$/, 'a superuser sees the record that differs');
+like($cluster->query(1, 'SHOW pgraft.member_verifiers'), qr/^\{"pgraft_node3": "SCRAM[^" ]+"\}$/, 'a superuser sees the record that differs');
 is($cluster->query(1, 'SET ROLE reader; SHOW pgraft.member_verifiers'), '{}', 'another role sees none');
 $cluster->stop_run($_, 'TERM') for 2, 3;
 done_testing();
