@@ -106,7 +106,8 @@
 	X(PGRAFT_CODE_ARCHIVER_UNUSABLE, "archiver_unusable") /* a set of defects */ \
 	X(PGRAFT_CODE_ARCHIVE_AGE, "archive_age")	/* seconds; see
 												 * src/ha/archive_age.c */ \
-	X(PGRAFT_CODE_RESTORED, "restored")
+	X(PGRAFT_CODE_RESTORED, "restored") \
+	X(PGRAFT_CODE_STORE_UNARCHIVED, "store_unarchived")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

@@ -20,6 +20,9 @@
 /* Starts the worker if the mirror lacks changes.  Called in each turn of a serving primary. */
 extern void pgraft_watch_mirror(void);
 
+/* Returns whether this server's mirror has lacked changes for a minute without moving.  Called each second. */
+extern bool pgraft_mirror_is_stalled(void);
+
 /* ---- src/ha/mirror_file.c: in the worker, within a transaction ---- */
 
 /* One of the two files, with the head that it gets next. */
@@ -32,6 +35,9 @@ typedef struct PgraftMirror
 
 /* Opens the mirror.  Returns false if it cannot be continued, because it is missing or damaged. */
 extern bool pgraft_mirror_open(PgraftMirror *mirror);
+
+/* Reads all records of an open mirror, and returns whether they have the head's checksum. */
+extern bool pgraft_mirror_verify(const PgraftMirror *mirror);
 
 /* Empties the other file, and switches to it.  The old mirror stays valid until the next head is written. */
 extern void pgraft_mirror_begin_copy(PgraftMirror *mirror);

@@ -45,6 +45,8 @@
 #define BATCH_MS 200
 #define LINGER_MS 5000			/* the worker waits so long for more changes */
 #define RETRY_MS 2000			/* after a worker that made no progress */
+#define MAX_RETRY_MS 256000		/* each attempt may log the whole store */
+#define STALLED_MS 60000
 #define PIECE_KEYS 1000
 
 /* A full copy replaces a mirror that is twice the size of the store, and this much more. */
@@ -94,6 +96,7 @@ pgraft_watch_mirror(void)
 {
 	static uint64 mirrored_at_start = 0;
 	static raft_time retry_at = 0;
+	static raft_time pause_ms = 0;
 	static bool lacks_slot = false;
 	uint64		mirrored = pgraft_kv_mirrored();
 	BackgroundWorker worker = {
@@ -111,14 +114,29 @@ pgraft_watch_mirror(void)
 	is_started = RegisterDynamicBackgroundWorker(&worker, NULL);
 	if (is_started)
 	{
+		pause_ms = mirrored != mirrored_at_start ? RETRY_MS : Min(Max(2 * pause_ms, RETRY_MS), MAX_RETRY_MS);
 		mirrored_at_start = mirrored;
-		retry_at = pgraft_monotonic_ms() + RETRY_MS;
+		retry_at = pgraft_monotonic_ms() + pause_ms;
 	}
 	else if (!lacks_slot)
 		ereport(LOG,
 				(errmsg("pgraft waits for a worker slot to write the changes of the key-value store to the WAL"),
 				 errhint("You might need to increase \"max_worker_processes\".")));
 	lacks_slot = !is_started;
+}
+
+bool
+pgraft_mirror_is_stalled(void)
+{
+	static uint64 last = 0;
+	static raft_time moved_at = 0;
+	uint64		mirrored = pgraft_kv_mirrored();
+
+	if (moved_at == 0 || mirrored != last || RecoveryInProgress() || !XLogArchivingActive() || !is_behind() ||
+		!may_write())
+		moved_at = pgraft_monotonic_ms();
+	last = mirrored;
+	return pgraft_monotonic_ms() - moved_at >= STALLED_MS;
 }
 
 /* Main function of the worker.  It needs transactions, but no database. */
@@ -154,7 +172,7 @@ pgraft_mirror_main(Datum main_arg)
 }
 
 /*
- * Brings the mirror up to the store's revision.
+ * Brings the mirror up to the store's revision.  The first batch after a start or a promotion verifies it.
  *
  * Recovery to a target time stops only at the end of a transaction.  So an abort record precedes the head,
  * or an idle database would be restored with later keys.  A commit would wait for standbys, and could
@@ -178,7 +196,8 @@ write_batch(void)
 
 	pgraft_kv_get_stats(&stats);
 	pgraft_read_status(&status);
-	continues = pgraft_mirror_open(&mirror) && mirror.head.cluster_uid == status.cluster_uid;
+	continues = pgraft_mirror_open(&mirror) && mirror.head.cluster_uid == status.cluster_uid &&
+		(pgraft_kv_mirrored() != PG_UINT64_MAX || pgraft_mirror_verify(&mirror));
 	if (!continues || mirror.head.revision != stats.revision)
 	{
 		if (!continues ||

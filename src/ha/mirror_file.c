@@ -20,6 +20,7 @@
 #include "access/xlogutils.h"
 #include "catalog/pg_tablespace_d.h"
 #include "catalog/storage.h"
+#include "miscadmin.h"
 #include "storage/bufmgr.h"
 #include "storage/smgr.h"
 #include "utils/rel.h"
@@ -65,6 +66,32 @@ has_end(const PgraftMirror *mirror)
 
 	return read_page(mirror->file, (BlockNumber) (1 + last / PGRAFT_MIRROR_PAGE_BYTES), NULL,
 					 last % PGRAFT_MIRROR_PAGE_BYTES + 1);
+}
+
+bool
+pgraft_mirror_verify(const PgraftMirror *mirror)
+{
+	char		contents[PGRAFT_MIRROR_PAGE_BYTES];
+	uint64		left = mirror->head.length;
+	pg_crc32c	checksum;
+
+	INIT_CRC32C(checksum);
+	for (BlockNumber block = 1; left > 0; block++)
+	{
+		size_t		length = Min(left, sizeof(contents));
+
+		CHECK_FOR_INTERRUPTS();
+		if (!read_page(mirror->file, block, contents, length))
+			break;
+		COMP_CRC32C(checksum, contents, length);
+		left -= length;
+	}
+	if (left == 0 && checksum == mirror->head.checksum)
+		return true;
+	ereport(WARNING,
+			(errcode(ERRCODE_DATA_CORRUPTED),
+			 errmsg("the mirror of the key-value store is damaged, and will be written again")));
+	return false;
 }
 
 void

@@ -36,6 +36,7 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
 #include "pgraft/lost_settings.h"
+#include "pgraft/mirror.h"
 #include "pgraft/overruled.h"
 #include "pgraft/positions.h"
 #include "pgraft/session_state.h"
@@ -471,6 +472,8 @@ find_archiver(const PgraftHaDocument *document, PgraftProblems *problems)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_TIMELINE, foreign);
 	if (refused != NIL)
 		pgraft_add_problem(problems, PGRAFT_CODE_ARCHIVE_REFUSED, (uint64) list_length(refused));
+	if (pgraft_mirror_is_stalled())
+		pgraft_add_problem(problems, PGRAFT_CODE_STORE_UNARCHIVED, 1);
 	pgraft_ha_find_archive_backlog(document, problems);
 }
 

@@ -203,6 +203,14 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.hint = "A restore would lack these commits.  See the server log of that member, and whether its "
 		"\"archive_command\" is empty, hangs or is too slow.",
 	},
+	{.code = PGRAFT_CODE_STORE_UNARCHIVED, .check = "archive", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "Changes of the key-value store have waited for a minute to be written to the WAL.",
+		.detail = "does not write the changes of the key-value store to the WAL",
+		.hint = "A restore would lack them.  If the cluster was created from a backup, complete that with "
+		"\"pgraftctl dump load\", or give up the old keys with \"pgraftctl dump save\".  Otherwise the server log "
+		"of that member says why the worker \"pgraft store mirror\" fails, or that it lacks a slot.",
+	},
 	{.code = PGRAFT_CODE_ARCHIVE_DELAYED, .check = "archive", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "Without \"archive_timeout\", commits have waited for the archive for longer than \"checkpoint_timeout\".",

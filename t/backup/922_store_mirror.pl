@@ -39,6 +39,7 @@ archive_all($primary);
 is(restored_keys('early', $early), 'app/changed=new', 'a target time has the keys of that time, except those with a lease');
 is(restored_keys('late', $late), $late_keys, 'a target before two full copies has its own keys');
 disaster();
+faults();
 other_tool();
 done_testing();
 
@@ -159,6 +160,43 @@ sub disaster
 	return;
 }
 
+# Restarts member 1, and meanwhile calls a function with the mirror's file.
+sub while_stopped
+{
+	my ($change) = @_;
+
+	system_or_bail(qw(pg_ctl stop -s -D), $data{1});
+	$change->(grep { -s } glob("$data{1}/global/999[01]")) or die "could not change the mirror: $!";
+	system_or_bail(qw(pg_ctl start -s -D), $data{1}, '-l', "$directory/faults.log");
+	$cluster->wait_primary;
+	return;
+}
+
+# Overwrites the second page of records with zeros.
+sub zero_page
+{
+	my ($path) = @_;
+
+	open(my $file, '+<:raw', $path) or return 0;
+	return sysseek($file, 2 * 8192, 0) && syswrite($file, "\0" x 8192) && close($file);
+}
+
+sub faults
+{
+	my $findings = "SELECT count(*) FROM pgraft_health_findings() WHERE code = 'store_unarchived'";
+	my ($generation) = mirror();
+
+	while_stopped(sub { chmod(0, @_) });
+	$cluster->wait_ok('health reports a worker that always fails', sub { $cluster->query(1, $findings) }, 180);
+	my $attempts = () = slurp_file("$directory/faults.log") =~ /ERROR: .*global.999/g;
+	ok($attempts >= 2 && $attempts <= 8, 'the pause between its attempts grows') or diag($attempts);
+
+	while_stopped(sub { chmod(0600, @_) && zero_page(@_) });
+	$cluster->wait_ok('a full copy replaces a mirror that is damaged in the middle', sub { (mirror())[0] > $generation });
+	$cluster->eventually_is(1, $findings, 0, 'the finding ends');
+	return;
+}
+
 # "init" gets data that another tool has restored.
 sub other_tool
 {
@@ -166,18 +204,40 @@ sub other_tool
 	{
 		remove_tree(glob("$data{$id}*"));
 		system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{1}, '-D', $data{$id}, qw(-c fast --no-sync));
-		append_to_file("$data{$id}/postgresql.auto.conf", "archive_mode = off\n");
+		append_to_file("$data{$id}/postgresql.auto.conf", "archive_mode = on\narchive_command = 'true'\n");
 	}
 	$cluster->stop(1, 'immediate');
-	succeeds([ 'init', member_options(2), '--no-start' ], qr/is the primary/, 'init in a base backup');
+	succeeds([ 'init', member_options(2) ], qr/is the primary/, 'init in a base backup');
 	like(slurp_file("$data{2}/pgraft.dump"), qr/"newest"/, 'init turns the mirror into the dump');
 
+	# the dump has not been loaded yet
+	$cluster->query(2, "SELECT pgraft_kv_put('app/early', 'yes')");
+	$cluster->wait_until('no worker runs', sub { $cluster->query(2, $WORKERS) == 0 });
+	system_or_bail('pg_basebackup', '-h', $sockets, '-p', $port{2}, '-D', "$directory/again", qw(-c fast --no-sync));
+	$cluster->stop(2, 'immediate');
+	remove_tree(glob("$data{2}*"));
+	rename("$directory/again", $data{2}) or die "could not move the copy: $!";
+	succeeds([ 'init', member_options(2) ], qr/is the primary/, 'a second init');
+	like(slurp_file("$data{2}/pgraft.dump"), qr/"newest"/, 'the second init keeps the old keys');
+	$primary = 2;
+	succeeds([ qw(dump load --as copy --yes -D), $data{2} ], qr/Restoring the key-value store/, 'dump load after init');
+	change("SELECT pgraft_kv_put('app/loaded', 'yes')");
+	system_or_bail(qw(pg_ctl stop -s -D), $data{2});
+
+	my @init = ('init', member_options(3), '--no-start');
+	my $damage = qr/the mirror of the key-value store .* is damaged/;
 	my ($file) = grep { -s } glob("$data{3}/global/999[01]");
 	my $damaged = slurp_file($file) =~ s/newest/NEWEST/r;
-	unlink($file);
-	append_to_file($file, $damaged);
-	my ($status, undef, $err) = pgraftctl('init', member_options(3), '--no-start');
-	like("$status $err", qr/^0 .*warning: the mirror of the key-value store .* is damaged/s, 'a damaged mirror causes a warning');
+	chmod(0, $file) or die "could not protect the mirror: $!";
+	refused([ @init, '--allow-data-loss' ], 1, qr/\Q$file\E.*Permission denied/, 'an unreadable mirror');
+	for my $contents (substr($damaged, 0, 40), $damaged)
+	{
+		unlink($file);
+		append_to_file($file, $contents);
+		refused(\@init, 1, qr/error: $damage.*add --allow-data-loss/s, 'a damaged mirror of ' . length($contents) . ' bytes');
+	}
+	my ($status, undef, $err) = pgraftctl(@init, '--allow-data-loss');
+	like("$status $err", qr/^0 .*warning: $damage/s, 'with --allow-data-loss, the damage is a warning');
 	unlike(slurp_file("$data{3}/pgraft.dump"), qr/newest/i, 'a damaged mirror does not replace the dump');
 	return;
 }

@@ -22,6 +22,7 @@ my %options = ('repo1-cipher-type' => 'aes-256-cbc', 'repo1-cipher-pass' => 'rig
 form_with_backups(1, %options);
 reconfigure();
 $cluster->query(1, $_) for 'INSERT INTO t SELECT generate_series(1, 50000)', 'CREATE INDEX hashed ON t USING hash (n)', 'CHECKPOINT';
+$cluster->query(1, "SELECT pgraft_kv_put('key' || i, repeat('x', 1000)) FROM generate_series(1, 40) i");
 my $http = free_port();
 join_standby();
 like(back_up(1), qr/^0 /, 'a backup');
@@ -38,6 +39,7 @@ my @faults = (
 	[ 'a wrong passphrase', \&change_passphrase, qr/a repository could not be read/ ],
 	[ 'a damaged page that pgBackRest has seen', sub { back_up_damaged('t') }, qr/has pages with wrong checksums/ ],
 	[ 'a damaged page of a table', sub { back_up_damaged('t', 'checksum-page' => 'n') }, qr/did not pass pg_amcheck/ ],
+	[ 'a damaged mirror of the store', sub { back_up_damaged('mirror', 'checksum-page' => 'n') }, qr/has a damaged mirror/ ],
 	[ 'a damaged page that only checksums reveal', sub { back_up_damaged('hashed', 'checksum-page' => 'n') }, qr/did not pass pg_checksums/ ]);
 for my $fault (@faults)
 {
@@ -138,7 +140,8 @@ sub back_up_damaged
 	};
 
 	$cluster->query(1, 'CHECKPOINT');
-	my $repair = damage("$data{1}/" . relation_path($relation), $overwrite);
+	my ($path) = $relation eq 'mirror' ? grep { -s } glob("$data{1}/global/999[01]") : "$data{1}/" . relation_path($relation);
+	my $repair = damage($path, $overwrite);
 	configure_backups(%options, %more);
 	note(back_up(1));
 	$repair->();

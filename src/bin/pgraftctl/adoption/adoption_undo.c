@@ -175,7 +175,8 @@ restore_configuration(const CtlApply *apply)
 		return false;
 	}
 	return (!record.exists || ctl_make_plain(directory, &record, false)) && ctl_restore_saved_files(apply) &&
-		ctl_remove_file(psprintf("%s/" CTL_DUMP_FILE, directory)) && ctl_advance_adoption(apply, CTL_ADOPTION_RESTORED);
+		ctl_remove_file(psprintf("%s/" CTL_DUMP_FILE, directory)) && ctl_unstage_dump(directory) &&
+		ctl_advance_adoption(apply, CTL_ADOPTION_RESTORED);
 }
 
 static bool

@@ -551,10 +551,13 @@ typedef enum CtlStagedDump
 /* Records that in restored data, even if it has no dump.  Returns false after an error message. */
 extern bool ctl_stage_dump(const char *directory, bool is_copy);
 
+/* Keeps a new cluster from overwriting the mirror, but stages nothing.  Returns false after an error message. */
+extern bool ctl_hold_mirror(const char *directory);
+
 /* Returns what was recorded. */
 extern CtlStagedDump ctl_staged_dump(const char *directory);
 
-/* Records that the dump has been loaded.  Returns false after an error message. */
+/* Records that no dump waits, which releases the mirror.  Returns false after an error message. */
 extern bool ctl_unstage_dump(const char *directory);
 
 /* ---- store_mirror.c ---- */
@@ -567,9 +570,12 @@ extern bool ctl_unstage_dump(const char *directory);
 
 /*
  * Replaces the dump in a stopped server's data with the store's mirror, unless the dump is newer.  A damaged
- * mirror is only a warning.  Returns false after an error message.
+ * mirror is an error, or with allows_loss a warning.  Returns false after an error message.
  */
-extern bool ctl_extract_mirror(const char *directory);
+extern bool ctl_extract_mirror(const char *directory, bool allows_loss);
+
+/* Reads all of a stopped server's mirror, if it has one.  Returns false after an error message. */
+extern bool ctl_check_mirror(const char *directory);
 
 /* ---- flush.c ---- */
 

@@ -16,6 +16,7 @@
 
 #define MARKER PGRAFT_STAGED_DUMP_FILE
 #define REPLACEMENT "replacement\n"
+#define UNDECIDED "undecided\n"
 
 bool
 ctl_stage_dump(const char *directory, bool is_copy)
@@ -23,14 +24,21 @@ ctl_stage_dump(const char *directory, bool is_copy)
 	return ctl_write_file(psprintf("%s/" MARKER, directory), is_copy ? "copy\n" : REPLACEMENT, 0600);
 }
 
+bool
+ctl_hold_mirror(const char *directory)
+{
+	return ctl_write_file(psprintf("%s/" MARKER, directory), UNDECIDED, 0600);
+}
+
 /* A damaged marker counts as that of a copy, which inherits less. */
 CtlStagedDump
 ctl_staged_dump(const char *directory)
 {
-	if (!ctl_exists(directory, MARKER))
+	const char *text = ctl_exists(directory, MARKER) ? ctl_read_or_exit(psprintf("%s/" MARKER, directory)) : UNDECIDED;
+
+	if (strcmp(text, UNDECIDED) == 0)
 		return CTL_DUMP_NOT_STAGED;
-	return strcmp(ctl_read_or_exit(psprintf("%s/" MARKER, directory)), REPLACEMENT) == 0 ?
-		CTL_DUMP_FOR_REPLACEMENT : CTL_DUMP_FOR_COPY;
+	return strcmp(text, REPLACEMENT) == 0 ? CTL_DUMP_FOR_REPLACEMENT : CTL_DUMP_FOR_COPY;
 }
 
 bool

@@ -15,6 +15,7 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -27,6 +28,7 @@
 #include "datadir/datadir.h"
 
 #define TEMPORARY "pgsql_tmp.dump"
+#define DAMAGED "the mirror of the key-value store in \"%s/global\" is damaged, or was written by a newer release"
 #define TIME_FIELD "\"time\": \""
 #define REVISION_FIELD "\"revision\":"
 
@@ -59,10 +61,11 @@ static bool write_dump(const Mirror *mirror, const char *path, int mode);
 static const char *value_of(const char *record);
 
 bool
-ctl_extract_mirror(const char *directory)
+ctl_extract_mirror(const char *directory, bool allows_loss)
 {
 	const char *path = psprintf("%s/" CTL_DUMP_FILE, directory);
 	const char *temporary = psprintf("%s/" TEMPORARY, directory);
+	enum pg_log_level level = allows_loss ? PG_LOG_WARNING : PG_LOG_ERROR;
 	Mirror		mirror = {0};
 	bool		is_intact = read_head(directory, &mirror);
 	bool		succeeded = true;
@@ -80,16 +83,31 @@ ctl_extract_mirror(const char *directory)
 	}
 	if (!is_intact)
 	{
-		pg_log_warning("the mirror of the key-value store in \"%s/global\" is damaged, or was written by a newer release",
-					   directory);
-		pg_log_warning_detail("The keys, settings and rules are only as recent as the backup's dump.");
+		ctl_log(level, PG_LOG_PRIMARY, DAMAGED, directory);
+		ctl_log(level, PG_LOG_DETAIL, "Without it, the keys, settings and rules are only as recent as the backup's dump.");
+		if (!allows_loss)
+			pg_log_error_hint("Restore another backup.  To lose the later changes, add --allow-data-loss.");
 	}
 	pg_free(mirror.bytes);
 	pg_free(mirror.records);
-	return succeeded;
+	return succeeded && (is_intact || allows_loss);
 }
 
-/* Finds the file with the greatest generation, if any.  Returns false if a head is damaged. */
+bool
+ctl_check_mirror(const char *directory)
+{
+	Mirror		mirror = {0};
+	bool		is_intact = read_head(directory, &mirror) && (mirror.head.generation == 0 || read_records(&mirror));
+
+	pg_free(mirror.bytes);
+	pg_free(mirror.records);
+	return is_intact || ctl_fail(DAMAGED, directory);
+}
+
+/*
+ * Finds the file with the greatest generation, if any.  Returns false if there is none, and a head is damaged.
+ * Beside a complete mirror, the other file holds only an unfinished copy.
+ */
 static bool
 read_head(const char *directory, Mirror *mirror)
 {
@@ -100,12 +118,12 @@ read_head(const char *directory, Mirror *mirror)
 	{
 		const char *path = psprintf("%s/global/%d", directory, PGRAFT_MIRROR_FIRST_FILE + file);
 		PgraftMirrorHead head;
+		struct stat status;
 
-		errno = 0;
-		if (!read_pages(path, 0, (char *) &head, sizeof(head)))
-			is_intact &= errno == 0 || errno == ENOENT;
-		else if (head.version != PGRAFT_MIRROR_VERSION ||
-				 head.own_checksum != pgraft_mirror_head_checksum(&head))
+		if (stat(path, &status) == 0 ? status.st_size == 0 : errno == ENOENT)
+			continue;
+		if (!read_pages(path, 0, (char *) &head, sizeof(head)) || head.version != PGRAFT_MIRROR_VERSION ||
+			head.own_checksum != pgraft_mirror_head_checksum(&head))
 			is_intact = false;
 		else if (head.generation > mirror->head.generation)
 		{
@@ -115,7 +133,7 @@ read_head(const char *directory, Mirror *mirror)
 	}
 	seconds = (time_t) mirror->head.time;
 	(void) strftime(mirror->time, sizeof(mirror->time), "%Y-%m-%d %H:%M:%S+00", gmtime(&seconds));
-	return is_intact;
+	return is_intact || mirror->head.generation != 0;
 }
 
 /*
@@ -171,11 +189,12 @@ read_records(Mirror *mirror)
 	return mirror->shared != NULL;
 }
 
-/* Reads the contents of a relation's pages from a block on.  Returns false if there are too few. */
+/* Reads the contents of a relation's pages.  Returns false if there are too few.  Exits on an I/O error. */
 static bool
 read_pages(const char *path, uint64 block, char *to, uint64 length)
 {
 	FILE	   *file = NULL;
+	const char *segment = path;
 
 	for (; length > 0; block++)
 	{
@@ -184,7 +203,10 @@ read_pages(const char *path, uint64 block, char *to, uint64 length)
 		if (file != NULL && block % RELSEG_SIZE == 0)
 			(void) fclose(file);
 		if (file == NULL || block % RELSEG_SIZE == 0)
-			file = fopen(block < RELSEG_SIZE ? path : psprintf("%s.%d", path, (int) (block / RELSEG_SIZE)), "r");
+		{
+			segment = block < RELSEG_SIZE ? path : psprintf("%s.%d", path, (int) (block / RELSEG_SIZE));
+			file = fopen(segment, "r");
+		}
 		if (file == NULL ||
 			fseeko(file, (off_t) (block % RELSEG_SIZE * BLCKSZ + PGRAFT_MIRROR_PAGE_START), SEEK_SET) != 0 ||
 			fread(to, n, 1, file) != 1)
@@ -192,6 +214,8 @@ read_pages(const char *path, uint64 block, char *to, uint64 length)
 		to += n;
 		length -= n;
 	}
+	if (length > 0 && (file != NULL ? !feof(file) : errno != ENOENT))
+		pg_fatal("could not read file \"%s\": %m", segment);
 	if (file != NULL)
 		(void) fclose(file);
 	return length == 0;

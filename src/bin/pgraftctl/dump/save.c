@@ -91,7 +91,7 @@ replace_dump(PGconn *connection, const char *directory, bool archives)
 		pg_log_warning("keeping the previous dump, because a backup is running");
 	else if (succeeded)
 		succeeded = durable_rename(temporary, psprintf("%s/" CTL_DUMP_FILE, directory)) == 0 &&
-			(!archives || ctl_archive_dump(connection, directory));
+			ctl_unstage_dump(directory) && (!archives || ctl_archive_dump(connection, directory));
 	PQclear(backups);
 	(void) unlink(temporary);
 	return succeeded;

@@ -54,6 +54,7 @@ static int	init_member(CtlOptions *options, const NewDatabase *database);
 static bool check_administrator(const CtlOptions *options);
 static bool prepare(const CtlOptions *options, const NewDatabase *database, const char *name,
 					CtlLocalMember *member);
+static bool keep_old_store(const CtlOptions *options);
 static bool default_to_majority(const char *directory);
 static bool check_configuration(const char *directory);
 static bool provide_member_file(const char *directory);
@@ -141,6 +142,12 @@ static const CtlOption with_option = {
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, with)
 };
 
+static const CtlOption allow_loss_option = {
+	.name = "allow-data-loss",
+	.text = "continue although the key-value store in restored data is damaged",
+	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
+};
+
 const CtlCommand ctl_cmd_init = {
 	.name = "init",
 	.group = CTL_GROUP_MEMBERS,
@@ -161,7 +168,7 @@ const CtlCommand ctl_cmd_init = {
 		&ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser_option,
 		&ctl_opt_password_file, &networks_option, &members_option, &encoding_option, &locale_option,
 		&locale_provider_option, &icu_locale_option,
-		&checksums_option, &no_checksums_option, &source_option, &with_option, &ctl_opt_no_start,
+		&checksums_option, &no_checksums_option, &source_option, &with_option, &allow_loss_option, &ctl_opt_no_start,
 		&ctl_opt_timeout
 	},
 	.run = run_init
@@ -289,7 +296,21 @@ prepare(const CtlOptions *options, const NewDatabase *database, const char *name
 		ctl_configure_server(ctl_member_spec(options)) &&
 		(options->source != NULL ||
 		 (prepare_database(options, name, member) &&
-		  (member->identity.node_id != 0 || ctl_extract_mirror(options->data_directory))));
+		  (member->identity.node_id != 0 || keep_old_store(options))));
+}
+
+/*
+ * Makes the dump of data that another tool has restored.  Until that is loaded, the mirror must stay the old
+ * cluster's, or a second "init" would make a dump of the empty store.
+ */
+static bool
+keep_old_store(const CtlOptions *options)
+{
+	const char *directory = options->data_directory;
+
+	return ctl_staged_dump(directory) != CTL_DUMP_NOT_STAGED ||
+		(ctl_extract_mirror(directory, options->allow_data_loss) &&
+		 (!ctl_exists(directory, CTL_DUMP_FILE) || ctl_hold_mirror(directory)));
 }
 
 /*

@@ -275,7 +275,7 @@ ctl_end_replay(CtlReplay *replay)
 	if (ctl_end_child(&replay->postmaster, SIGINT) != 0)
 		return ctl_fail("could not shut down the server in \"%s\"", replay->directory);
 	(void) ctl_remove_tree(replay->spool);
-	return ctl_extract_mirror(replay->directory) &&
+	return ctl_extract_mirror(replay->directory, replay->allows_loss) &&
 		ctl_remove_file(psprintf("%s/" HBA_FILE, replay->directory)) &&
 		ctl_remove_file(psprintf("%s/" FETCHED_LIST, replay->directory)) &&
 		ctl_remove_file(paths->start_options) && ctl_read_file(paths->auto_conf, &automatic) &&

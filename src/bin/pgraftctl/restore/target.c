@@ -92,7 +92,7 @@ const CtlOption ctl_opt_backup = {
 
 const CtlOption ctl_opt_allow_gap = {
 	.name = "allow-data-loss",
-	.text = "continue although the archive is incomplete, or recovery misses the timeline of its target",
+	.text = "continue although the archive is incomplete or damaged, or recovery misses the timeline of its target",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, allow_data_loss)
 };
 

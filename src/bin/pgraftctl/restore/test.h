@@ -24,6 +24,7 @@ typedef enum CtlTestStep
 	CTL_TEST_FETCH,
 	CTL_TEST_REPLAY,
 	CTL_TEST_AMCHECK,
+	CTL_TEST_MIRROR,
 	CTL_TEST_CHECKSUMS,
 	CTL_TEST_LACKS_TOOLS,		/* neither of those two checks was possible */
 	CTL_TEST_DONE

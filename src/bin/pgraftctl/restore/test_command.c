@@ -262,6 +262,7 @@ conclude(const CtlRestoreTest *test)
 		[CTL_TEST_FETCH] = "could not be restored",
 		[CTL_TEST_REPLAY] = "could not be recovered up to the present",
 		[CTL_TEST_AMCHECK] = "did not pass pg_amcheck",
+		[CTL_TEST_MIRROR] = "has a damaged mirror of the key-value store",
 		[CTL_TEST_CHECKSUMS] = "did not pass pg_checksums"
 	};
 	const CtlTestProgress *progress = test->progress;

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "datadir/datadir.h"
 #include "restore/test.h"
 #include "server/server.h"
 
@@ -164,7 +165,7 @@ check_position(PGconn *connection, uint64 target)
 	return strtoull(end, NULL, 10) + PAGE_HEADER_BOUND >= target || ctl_fail("recovery has ended before its target");
 }
 
-/* Runs pg_amcheck, stops the server, and runs pg_checksums.  Returns false after an error message. */
+/* Runs pg_amcheck, stops the server, and checks the mirror and all pages.  Returns false after an error. */
 static bool
 check_data(CtlTestProgress *progress, CtlReplay *replay)
 {
@@ -192,6 +193,9 @@ check_data(CtlTestProgress *progress, CtlReplay *replay)
 	if (ctl_end_child(&replay->postmaster, SIGTERM) != 0)
 		return ctl_fail("could not shut down the scratch server");
 
+	progress->step = CTL_TEST_MIRROR;
+	if (!ctl_check_mirror(replay->directory))
+		return false;
 	progress->step = progress->has_run_checksums || progress->has_run_amcheck ?
 		CTL_TEST_CHECKSUMS : CTL_TEST_LACKS_TOOLS;
 	if (!progress->has_run_checksums)
