@@ -20,7 +20,7 @@
 /* Starts the worker if the mirror lacks changes.  Called in each turn of a serving primary. */
 extern void pgraft_watch_mirror(void);
 
-/* Returns whether this server's mirror has lacked changes for a minute without moving.  Called each second. */
+/* Returns whether the mirror has lacked changes for a minute without moving.  Called each second. */
 extern bool pgraft_mirror_is_stalled(void);
 
 /* ---- src/ha/mirror_file.c: in the worker, within a transaction ---- */

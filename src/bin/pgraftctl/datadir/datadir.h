@@ -551,7 +551,7 @@ typedef enum CtlStagedDump
 /* Records that in restored data, even if it has no dump.  Returns false after an error message. */
 extern bool ctl_stage_dump(const char *directory, bool is_copy);
 
-/* Keeps a new cluster from overwriting the mirror, but stages nothing.  Returns false after an error message. */
+/* Keeps the mirror from being written, but stages nothing.  Returns false after an error message. */
 extern bool ctl_hold_mirror(const char *directory);
 
 /* Returns what was recorded. */

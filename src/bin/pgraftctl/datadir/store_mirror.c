@@ -97,7 +97,8 @@ bool
 ctl_check_mirror(const char *directory)
 {
 	Mirror		mirror = {0};
-	bool		is_intact = read_head(directory, &mirror) && (mirror.head.generation == 0 || read_records(&mirror));
+	bool		is_intact = read_head(directory, &mirror) &&
+		(mirror.head.generation == 0 || read_records(&mirror));
 
 	pg_free(mirror.bytes);
 	pg_free(mirror.records);
@@ -105,8 +106,8 @@ ctl_check_mirror(const char *directory)
 }
 
 /*
- * Finds the file with the greatest generation, if any.  Returns false if there is none, and a head is damaged.
- * Beside a complete mirror, the other file holds only an unfinished copy.
+ * Finds the file with the greatest generation, if any.  Returns false if there is none, and a head is
+ * damaged.  Beside a complete mirror, the other file holds only an unfinished copy.
  */
 static bool
 read_head(const char *directory, Mirror *mirror)

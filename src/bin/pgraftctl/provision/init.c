@@ -168,7 +168,8 @@ const CtlCommand ctl_cmd_init = {
 		&ctl_opt_pg_port, &ctl_opt_socket_directory, &superuser_option,
 		&ctl_opt_password_file, &networks_option, &members_option, &encoding_option, &locale_option,
 		&locale_provider_option, &icu_locale_option,
-		&checksums_option, &no_checksums_option, &source_option, &with_option, &allow_loss_option, &ctl_opt_no_start,
+		&checksums_option, &no_checksums_option, &source_option, &with_option,
+		&allow_loss_option, &ctl_opt_no_start,
 		&ctl_opt_timeout
 	},
 	.run = run_init

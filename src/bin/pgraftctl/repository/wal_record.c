@@ -76,7 +76,8 @@ ctl_decode_record(CtlDecoder *decoder, const char *bytes, uint64 lsn)
 		record.time = take_time(&data);
 		record.name = pnstrdup(data.at, data.length);
 	}
-	else if (header->xl_rmid == RM_XLOG_ID && (info == XLOG_CHECKPOINT_SHUTDOWN || info == XLOG_END_OF_RECOVERY))
+	else if (header->xl_rmid == RM_XLOG_ID &&
+			 (info == XLOG_CHECKPOINT_SHUTDOWN || info == XLOG_END_OF_RECOVERY))
 		decoder->n_drops = 0;	/* a crash ends transactions without a record */
 	else if (header->xl_rmid == RM_HEAP_ID && row.file != 0)
 		decode_shared_change(decoder, data, info & HEAP_OPMASK, row, &record);
