@@ -39,6 +39,8 @@ like(job(), qr/^0 .*no standby is available/s, 'it skips a standby whose replay 
 is(backup_findings(1), '', 'that is no fault of the backups');
 $cluster->query(2, 'SELECT pg_wal_replay_resume()');
 
+slow_worker();
+
 $server->kill_kill;
 undef $server;
 like(job(), qr/^0 .*does not answer.*no standby is available/s, 'it skips a standby without a server');
@@ -49,6 +51,26 @@ like(back_up(1, qw(--type incr)), qr/^0 .*ignoring pgBackRest's option "backup-s
 is(backup_findings(1), '', 'without the standby server, the finding ends');
 is(scalar(backups(1)), 5, 'each job has taken one backup');
 done_testing();
+
+# The stand-in for "pgbackrest backup" has a worker that only gets a few bytes, as in a delta backup.  Then it fails.
+sub slow_worker
+{
+	my ($real) = grep { -x } map { "$_/pgbackrest" } split(/:/, $ENV{PATH});
+	local $ENV{PATH} = "$directory/bin:$ENV{PATH}";
+
+	mkdir("$directory/bin") or die "could not create a directory: $!";
+	append_to_file("$directory/bin/pgbackrest", <<"END");
+#!/bin/sh
+case " \$* " in *' backup '*--pg2-host*) ;; *' backup '*) exit 1 ;; *) exec '$real' "\$@" ;; esac
+perl -e 'for (1 .. 10) { syswrite(STDOUT, "."); select(undef, undef, undef, 0.5) }'
+echo finished
+exit 1
+END
+	chmod(0755, "$directory/bin/pgbackrest") or die "could not change a mode: $!";
+	like(back_up(1, qw(--type incr --stall-timeout 3 --standby-server), "$directory/$host.conf"), qr/[.]finished/,
+		'little local work is no stall while a standby is copied');
+	return;
+}
 
 sub write_server_file
 {

@@ -297,7 +297,7 @@ back_up_to(PGconn *connection, int repository, const char *kind)
 	if (standby.arguments != NULL)
 	{
 		ctl_progress("Copying the tables from member %s ...\n", standby.member);
-		if (run_pgbackrest(ctl_more_arguments(argv, standby.arguments), "y", 1) == 0)
+		if (run_pgbackrest(ctl_more_arguments(argv, standby.arguments), "y", CTL_FROM_STANDBY) == 0)
 			return true;
 		standby.arguments = NULL;
 		pg_log_warning("could not back up member %s", standby.member);

@@ -316,6 +316,9 @@ extern int	ctl_stall_seconds;
 /* For how many such timeouts a command may stall if there is no alternative to it */
 #define CTL_PATIENT 12
 
+/* The same for the backup of a standby.  That does the work, so any byte of a local worker is progress. */
+#define CTL_FROM_STANDBY 1
+
 /* Tells the health check that this process is a member's backup job, until ctl_end_heartbeat(). */
 extern void ctl_begin_heartbeat(PGconn *primary, const char *member);
 

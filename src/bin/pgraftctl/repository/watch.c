@@ -33,7 +33,7 @@
 #define AWAITS_CHECKPOINT \
 	"SELECT FROM pg_stat_activity WHERE application_name LIKE 'pgBackRest%' AND wait_event LIKE 'Checkpoint%'"
 
-static bool has_progressed(pid_t root, CtlWork *before);
+static bool has_progressed(pid_t root, CtlWork *before, bool is_remote);
 
 int			ctl_stall_seconds = 300;
 
@@ -103,7 +103,7 @@ ctl_run_watched(CtlChild *child, char *const *argv, int timeouts)
 		if (ctl_now_ms() - sampled_at >= timeout_ms / SAMPLES_PER_TIMEOUT)
 		{
 			sampled_at = ctl_now_ms();
-			if (has_progressed(child->pid, &work))
+			if (has_progressed(child->pid, &work, timeouts == CTL_FROM_STANDBY))
 			{
 				ctl_renew_heartbeat();
 				progressed_at = sampled_at = ctl_now_ms();
@@ -125,13 +125,14 @@ ctl_run_watched(CtlChild *child, char *const *argv, int timeouts)
 
 /* Returns whether a process and its workers have done more than *before, and then updates that. */
 static bool
-has_progressed(pid_t root, CtlWork *before)
+has_progressed(pid_t root, CtlWork *before, bool is_remote)
 {
 	CtlWork		now = ctl_work_of_tree(root);
 	PGresult   *waits;
 	bool		awaits_checkpoint;
 
-	if (now.bytes >= before->bytes + MIN_BYTES || now.cpu_ms >= before->cpu_ms + MIN_CPU_MS)
+	if (now.bytes >= before->bytes + MIN_BYTES || now.cpu_ms >= before->cpu_ms + MIN_CPU_MS ||
+		(is_remote && now.worker_bytes != before->worker_bytes))
 	{
 		*before = now;
 		return true;

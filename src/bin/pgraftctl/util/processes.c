@@ -89,9 +89,13 @@ ctl_work_of_tree(pid_t root)
 
 	for (pid_t *pid = pids; *pid != 0; pid++)
 	{
+		uint64		bytes;
+
 		if ((*pid != root && !ctl_descends_from(*pid, root)) || !ctl_read_process(*pid, &process))
 			continue;
-		work.bytes += ctl_process_counter(*pid, "io", "rchar") + ctl_process_counter(*pid, "io", "wchar");
+		bytes = ctl_process_counter(*pid, "io", "rchar") + ctl_process_counter(*pid, "io", "wchar");
+		work.bytes += bytes;
+		work.worker_bytes += *pid != root ? bytes : 0;
 		work.cpu_ms += process.cpu_ms;
 	}
 	pg_free(pids);

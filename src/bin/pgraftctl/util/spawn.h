@@ -224,6 +224,7 @@ typedef struct CtlProcess
 typedef struct CtlWork
 {
 	uint64		bytes;			/* read or written */
+	uint64		worker_bytes;	/* those of the descendants alone */
 	uint64		cpu_ms;
 } CtlWork;
 
