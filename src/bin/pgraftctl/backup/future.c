@@ -48,15 +48,32 @@ bool
 ctl_expire_future_backups(const CtlOptions *options, const CtlStanza *stanza, int repository)
 {
 	char	  **paths = find_future_files(repository);
-	bool		keeps_one = ctl_last_backup(stanza, repository, true) == NULL;
+	bool		keeps_one = false;
 
 	if (paths == NULL || paths[0] == NULL)
 		return paths != NULL;
 	for (int i = 0; i < stanza->n_backups; i++)
-		keeps_one |= stanza->backups[i].repository == repository && !stanza->backups[i].is_damaged &&
-			!is_future(stanza->backups[i].label);
-	if (!keeps_one &&
-		!ctl_confirm(options, psprintf("Repository %d will have no good backup until the new one is complete.  Continue?", repository)))
+	{
+		const CtlBackup *backup = &stanza->backups[i];
+
+		if (backup->repository != repository)
+			continue;
+		if (!is_future(backup->label))
+			keeps_one |= !backup->is_damaged;
+		else if (backup->stop_time <= time(NULL))
+		{
+			pg_log_error("backup %s of repository %d is not from the future, but from another time zone", backup->label,
+						 repository);
+			pg_log_error_hint("Give all members the same time zone, or wait until the local time in that label.");
+			return false;
+		}
+	}
+	printf("These files of repository %d have a date in the future, unless this machine's clock is behind:\n", repository);
+	for (int i = 0; paths[i] != NULL; i++)
+		printf("  %s\n", paths[i]);
+	fflush(stdout);
+	if (!ctl_confirm(options, keeps_one ? "Remove them?" :
+					 "No good backup will be left there until the new one is complete.  Remove them?"))
 		return false;
 	for (; *paths != NULL; paths++)
 	{

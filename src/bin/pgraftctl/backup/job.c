@@ -85,7 +85,7 @@ static const CtlOption needed_option = {
 
 static const CtlOption future_option = {
 	.name = "expire-future",
-	.text = "first remove the backups with a date in the future; it asks if no good one is left",
+	.text = "first list the backups with a date in the future, ask, and remove them",
 	.kind = CTL_VALUE_FLAG, .variable = &expires_future
 };
 
