@@ -24,6 +24,9 @@
 /* The last proof, as "UNIX_TIME MILLISECONDS BACKUP TOOLS".  The duration is that of the restore alone. */
 #define PGRAFT_TEST_PASSED_KEY PGRAFT_TEST_PREFIX "passed"
 
+/* The full backups of that proof, as lines "REPOSITORY LABEL".  The expiry keeps them. */
+#define PGRAFT_TEST_PROVEN_KEY PGRAFT_TEST_PREFIX "proven"
+
 /* Where and why a test has failed since, in words that follow "has failed". */
 #define PGRAFT_TEST_FAILED_KEY PGRAFT_TEST_PREFIX "failed"
 

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# A damaged backup is a finding, and never expires the last good one.  A job that hangs, or that a backup from the
-# future blocks, is a finding, and the remedy in its hint works.
+# A damaged backup is a finding, and never expires the last good one.  A proven one stays.  A job that hangs, or that a
+# backup from the future blocks, is a finding, and the remedy in its hint works.
 
 use strict;
 use warnings FATAL => 'all';
@@ -18,16 +18,22 @@ $cluster->expect_failovers(crash => 'any');
 form_with_backups(1, 'repo1-retention-full' => 2);
 system_or_bail(qw(pg_ctl stop -s -D), $data{1});
 system_or_bail(qw(pg_checksums --enable --no-sync), $data{1}) if (run_command([ 'pg_controldata', $data{1} ]))[0] =~ /checksum version: +0/;
-system_or_bail(qw(pg_ctl start -s -D), $data{1}, '-l', "$data{1}.log");
+$cluster->set_clock(1, 0);
+{
+	local %ENV = (%ENV, %{ $cluster->{environment}{1} });
+	system_or_bail(qw(pg_ctl start -s -D), $data{1}, '-l', "$data{1}.log");
+}
 $cluster->query($cluster->wait_primary, 'CREATE TABLE cold WITH (autovacuum_enabled = off) AS SELECT generate_series(1, 1000)');
 my ($start) = back_up(1) =~ /^0 .*backup start archive = (\w+)/s;
 ok($start, 'a good backup');
 
 invalid_page();
 truncated_wal();
-failed_test();
+proven();
+without_surplus();
 future();
 stall();
+other_time_zone();
 done_testing();
 
 sub full { return grep { /F$/ } backups(1); }
@@ -91,36 +97,71 @@ sub truncated_wal
 	return;
 }
 
-sub failed_test
-{
-	my @before = full();
+sub store { my ($key, $value) = @_; return $cluster->query(1, "SELECT pgraft_kv_put('pgraft/backup/$key', '$value')"); }
 
-	$cluster->query(1, "SELECT pgraft_kv_put('pgraft/backup/test/' || key, value) FROM (VALUES ('failed', 'here'), ('schedule', '15 0')) v (key, value)");
-	like(back_up(1), qr/^0 .*until a restore test passes/s, 'after a failed restore test, the job holds the expiry');
-	is((full())[0], $before[0], 'the older backup stays');
+sub proven
+{
+	my ($proven) = full();
+	my @wal = glob("$directory/repo1/archive/main/*/*/*.lz4");
+	my %keys = (schedule => '15 0', passed => time() - 14 * 86400, proven => "1 $proven\n", failed => 'here');
+
+	store("test/$_", $keys{$_}) for keys %keys;
+	like(back_up(1), qr/^0 .*Keeping backup $proven/s, 'the job keeps the backup that a restore test has proven');
+	my $next = (full())[-1];
+
+	like(back_up(1), qr/^0 (?!.*Verifying.*backup start)/s, 'that is no reason for an early expiry');
+	is_deeply([ grep { $_ le $next } full() ], [$proven], 'the others expire, although a later test has failed');
+	is_deeply([ grep { !-e } @wal ], [], 'the proven one keeps its WAL');
+	store('test/passed', time() - 16 * 86400);
+	back_up(1, '--if-needed');
+	is(scalar(grep { $_ eq $proven } full()), 0, 'it expires when the proof is overdue');
 	$cluster->query(1, "SELECT pgraft_kv_delete_prefix('pgraft/backup/test/')");
 	return;
 }
 
-# Labels are in local time.
+sub without_surplus
+{
+	configure_backups('repo1-retention-archive' => 1);
+	store('invalid', '1 ' . (full())[-1] . "\n");
+	like(back_up(1), qr/^0 .*Verifying backup/s, 'after a failed verification, WAL expires only if the new backup passes');
+	return;
+}
+
+# pgBackRest takes the time from the server.
 sub future
 {
 	my @before = full();
 
 	configure_backups();
-	{
-		my $offset = `date +%z` / 100;
-		local $ENV{TZ} = sprintf('FAST%+d', -$offset - 5);
+	$cluster->set_clock(1, 3600);
+	like(back_up(1), qr/^0 /, 'a backup from the future');
+	$cluster->set_clock(1, 0);
+	my $future = (full())[-1];
 
-		like(back_up(1), qr/^0 /, 'a backup from the future');
-	}
 	like(back_up(1), qr/^1 .*has a date in the future.*backup --expire-future/s, 'the next job names the cause and its remedy');
 	is(backup_findings(1), 'backup_failed backup_in_future', 'so does health');
-	like(back_up(1, '--expire-future'), qr/^0 .*Removing .*backup[.]history/s, 'the remedy works');
+	like(back_up(1, '--expire-future'), qr/^1 .*$future.*Use --yes/s, 'the remedy lists the backup, and asks');
+	like(back_up(1, qw(--expire-future --yes)), qr/^0 .*Removing .*backup[.]history/s, 'the remedy works');
 	is((full())[0], $before[0], 'the earlier backup stays');
 	is(backup_findings(1), '', 'the findings have ended');
 	$cluster->query(1, "SELECT pgraft_kv_put('pgraft/backup/last', '" . (time() + 7200) . "')");
 	is(backup_findings(1), 'backup_in_future', 'a success in the future is a finding before the next job');
+	return;
+}
+
+# Labels are in local time.
+sub other_time_zone
+{
+	{
+		my $offset = `date +%z` / 100;
+		local $ENV{TZ} = sprintf('FAST%+d', -$offset - 5);
+
+		like(back_up(1, qw(--type incr)), qr/^0 /, 'a backup in another time zone');
+	}
+	my @before = backups(1);
+
+	like(back_up(1, qw(--expire-future --yes)), qr/^1 .*from another time zone/s, 'it does not count as one from the future');
+	is_deeply([ backups(1) ], \@before, 'it stays');
 	return;
 }
 

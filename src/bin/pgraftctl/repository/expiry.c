@@ -25,6 +25,12 @@
 #include "repository/repository.h"
 #include "util/spawn.h"
 
+/* Returns the proven backups while tests are scheduled, and the last proof is not overdue. */
+#define READ_PROVEN \
+	"SELECT pgraft_kv_get('" PGRAFT_TEST_PROVEN_KEY "') WHERE extract(epoch FROM now()) <" \
+	" substring(pgraft_kv_get('" PGRAFT_TEST_PASSED_KEY "'), '^[0-9]+')::numeric +" \
+	" substring(pgraft_kv_get('" PGRAFT_TEST_SCHEDULE_KEY "'), '^[0-9]+')::numeric * " CppAsString2(SECS_PER_DAY)
+
 /* The backups of one repository, as its retention sees them. */
 typedef struct Retention
 {
@@ -32,16 +38,18 @@ typedef struct Retention
 	const CtlBackup **full;		/* the oldest first */
 	int			n_full;
 	int			n_surplus;		/* how many of them pgBackRest would expire */
+	const CtlBackup *proven;	/* one of those that a restore test has
+								 * proven, or NULL */
 	bool		counts_days;
 	bool		has_invalid_pages;	/* in the newest backup, or newest full
 									 * one */
 } Retention;
 
-static Retention read_retention(const CtlStanza *stanza, int repository);
+static Retention read_retention(PGconn *primary, const CtlStanza *stanza, int repository);
 static CtlExpiry expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention,
 						const CtlPrimaryWal *wal, bool is_trusted);
-static bool restore_test_fails(PGconn *primary);
-static CtlExpiry expire_damaged(const Retention *retention);
+static bool has_failed_verification(const Retention *retention, const CtlPrimaryWal *wal);
+static CtlExpiry expire_one_by_one(const Retention *retention);
 static bool apply_retention(int repository);
 static bool run_expire(int repository, char *const *arguments);
 static const char *option_of(int repository, const char *name, const char *fallback);
@@ -55,7 +63,8 @@ ctl_expire_surplus(PGconn *primary, const CtlStanza *stanza, const CtlPrimaryWal
 	for (int i = 0; i < stanza->n_repositories; i++)
 	{
 		int			key = stanza->repositories[i].key;
-		Retention	retention = read_retention(stanza, key);
+		Retention	retention = read_retention(primary, stanza, key);
+		int			n_expiring = retention.n_surplus - (retention.proven != NULL);
 
 		if (option_of(key, "retention-full", NULL) == NULL)
 		{
@@ -64,7 +73,7 @@ ctl_expire_surplus(PGconn *primary, const CtlStanza *stanza, const CtlPrimaryWal
 		}
 
 		/* by days, one backup becomes surplus between any two jobs */
-		if (expires_automatically() && retention.n_surplus > (retention.counts_days ? 1 : 0))
+		if (expires_automatically() && n_expiring > (retention.counts_days ? 1 : 0))
 			has_expired |= expire(primary, stanza, &retention, wal, false) == CTL_EXPIRED;
 	}
 	return has_expired;
@@ -73,7 +82,7 @@ ctl_expire_surplus(PGconn *primary, const CtlStanza *stanza, const CtlPrimaryWal
 CtlExpiry
 ctl_expire_after_backup(PGconn *primary, const CtlStanza *stanza, int repository, const CtlPrimaryWal *wal)
 {
-	Retention	retention = read_retention(stanza, repository);
+	Retention	retention = read_retention(primary, stanza, repository);
 	const CtlBackup *newest = ctl_last_backup(stanza, repository, false);
 	int			n = retention.n_full;
 
@@ -97,8 +106,9 @@ ctl_expire_keeping(int repository, const char *label, int n_kept)
 
 /* By days, pgBackRest keeps one backup that is older than the retention. */
 static Retention
-read_retention(const CtlStanza *stanza, int repository)
+read_retention(PGconn *primary, const CtlStanza *stanza, int repository)
 {
+	const char *proven = ctl_value_or_empty(ctl_read(primary, READ_PROVEN, 0, NULL, CTL_OR_EXIT));
 	int			limit = ctl_number_of(option_of(repository, "retention-full", "0"));
 	Retention	retention = {
 		.repository = repository,
@@ -118,6 +128,9 @@ read_retention(const CtlStanza *stanza, int repository)
 	}
 	if (limit > 0 && !retention.counts_days)
 		retention.n_surplus = Max(retention.n_full - limit, 0);
+	for (int i = 0; i < retention.n_surplus; i++)
+		if (ctl_has_line(proven, psprintf("%d %s", repository, retention.full[i]->label)))
+			retention.proven = retention.full[i];
 	retention.has_invalid_pages = retention.n_full > 0 &&
 		(retention.full[retention.n_full - 1]->is_damaged ||
 		 ctl_last_backup(stanza, repository, false)->is_damaged);
@@ -130,25 +143,25 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 	   bool is_trusted)
 {
 	const CtlBackup *newest = retention->full[retention->n_full - 1];
+	int			n_expiring = retention->n_surplus - (retention->proven != NULL);
 	CtlRecoverability answer = CTL_RECOVERABLE;
 
 	if (retention->has_invalid_pages)
-		return expire_damaged(retention);
-	if (retention->n_surplus > 0 && restore_test_fails(primary))
-	{
-		pg_log_warning("keeping the older backups of repository %d until a restore test passes again", retention->repository);
-		pg_log_warning_hint("If you need the room now, run \"pgbackrest expire --stanza=%s --repo=%d\".", ctl_stanza_name(NULL),
-							retention->repository);
-		return CTL_EXPIRY_HELD;
-	}
-	if (retention->n_surplus > 0)
+		return expire_one_by_one(retention);
+
+	/* these options expire backups and WAL although no full backup is surplus */
+	if (n_expiring > 0 || option_of(retention->repository, "retention-archive", NULL) != NULL ||
+		option_of(retention->repository, "retention-diff", NULL) != NULL)
 	{
 		answer = ctl_is_same_database(ctl_database_of(stanza, newest), &wal->database) &&
 			ctl_backup_is_in_history(newest, wal->history) ?
 			ctl_check_recoverable(stanza, newest, wal, 0) : CTL_UNRECOVERABLE;
-		if (answer == CTL_RECOVERABLE && !is_trusted)
+		if (answer == CTL_RECOVERABLE &&
+			((n_expiring > 0 && !is_trusted) || has_failed_verification(retention, wal)))
 			answer = ctl_verify_backup(primary, stanza, newest);
 	}
+	if (answer == CTL_RECOVERABLE && retention->proven != NULL)
+		return expire_one_by_one(retention);
 	if (answer == CTL_RECOVERABLE)
 		return apply_retention(retention->repository) ? CTL_EXPIRED : CTL_EXPIRY_FAILED;
 	pg_log_warning("keeping the older backups of repository %d, because backup %s %s", retention->repository, newest->label,
@@ -156,17 +169,22 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 	return answer == CTL_UNRECOVERABLE ? CTL_EXPIRY_HELD : CTL_EXPIRY_FAILED;
 }
 
-/* Returns whether the last scheduled test has failed.  It finds damage that each new backup would copy. */
+/* Returns whether the last verification in a repository has failed. */
 static bool
-restore_test_fails(PGconn *primary)
+has_failed_verification(const Retention *retention, const CtlPrimaryWal *wal)
 {
-	return ctl_value_or_empty(ctl_read(primary, "SELECT pgraft_kv_get('" PGRAFT_TEST_FAILED_KEY "') <> ''"
-									   " AND pgraft_kv_get('" PGRAFT_TEST_SCHEDULE_KEY "') <> ''", 0, NULL, CTL_OR_EXIT))[0] == 't';
+	for (int i = 0; i < retention->n_full; i++)
+		if (!retention->full[i]->is_damaged && ctl_is_damaged(retention->full[i], wal))
+			return true;
+	return false;
 }
 
-/* Expires only those surplus backups that have invalid pages, or each job would add one until the repair. */
+/*
+ * Expires the surplus backups, except for the proven one.  While new backups have invalid pages, it expires
+ * only such ones, or each job would add one until the repair.  The others keep their WAL.
+ */
 static CtlExpiry
-expire_damaged(const Retention *retention)
+expire_one_by_one(const Retention *retention)
 {
 	int			n_kept = retention->n_full;
 
@@ -174,7 +192,10 @@ expire_damaged(const Retention *retention)
 	{
 		const char *label = retention->full[i]->label;
 
-		if (!retention->full[i]->is_damaged)
+		if (retention->full[i] == retention->proven)
+			ctl_progress("Keeping backup %s of repository %d, which the last restore test has proven.\n", label,
+						 retention->repository);
+		else if (retention->has_invalid_pages && !retention->full[i]->is_damaged)
 			pg_log_warning("keeping backup %s of repository %d, because later ones are damaged", label, retention->repository);
 		else if (!ctl_expire_keeping(retention->repository, label, --n_kept))
 			return CTL_EXPIRY_FAILED;
