@@ -126,7 +126,8 @@ ctl_replay_archive(CtlReplay *replay)
 	/* the directory's own path can be too long for a socket */
 	replay->connection = ctl_connect_string(psprintf("host=/proc/%d/cwd port=" CTL_REPLAY_PORT " dbname=postgres"
 													 " options='-c default_transaction_read_only=off -c log_statement=none"
-													 " -c log_min_duration_statement=-1'", (int) replay->postmaster.pid));
+													 " -c log_min_duration_statement=-1 -c role=none%s'", (int) replay->postmaster.pid,
+													 PG_MAJORVERSION_NUM >= 17 ? " -c event_triggers=off" : ""));
 	if (replay->connection == NULL ||
 		!(ctl_has_target(&recovery->target) ? check_repetition(replay) : check_end(replay)))
 	{
