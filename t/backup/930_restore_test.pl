@@ -30,6 +30,7 @@ my @segments = map { $cluster->query(1, "CREATE TABLE later$_ ()"); archive_all(
 is(test_health(2), '', 'health has no row before the first test');
 
 proof();
+late_failure();
 
 # Each fault returns the function that removes it.
 my @faults = (
@@ -89,6 +90,7 @@ sub proof
 	like(test_health(1), qr/^ok No test has passed yet/, 'health now expects a test');
 	$cluster->query(1, q{BEGIN; LOCK later1; PREPARE TRANSACTION 'locks'});
 	like(restore_test(2, '--scheduled'), qr/^0 .*The restore test has passed/s, 'a good backup passes, although a table is locked');
+	like($cluster->query(1, q{SELECT pgraft_kv_get('pgraft/backup/test/proven')}), qr/^1 $label$/, 'the expiry learns of the proven backup');
 	$cluster->query(1, q{ROLLBACK PREPARED 'locks'});
 	ok(!-e "$data{2}.restore-test", 'nothing is left');
 
@@ -98,6 +100,23 @@ sub proof
 	my %metrics = page('/metrics') =~ /^pgraft_restore_test_(\w+)\S* (\S+)$/mg;
 	cmp_ok($metrics{timestamp_seconds}, '>=', $began, 'the metrics have its time');
 	cmp_ok($metrics{seconds}, '>', 0, 'and its duration');
+	return;
+}
+
+# While the stand-in for pgBackRest fails to read the repository, another test passes.
+sub late_failure
+{
+	local $ENV{PATH} = "$directory/bin:$ENV{PATH}";
+
+	mkdir("$directory/bin") or die "could not create a directory: $!";
+	append_to_file("$directory/bin/pgbackrest", <<"END");
+#!/bin/sh
+psql -X -h $sockets -p $port{2} -d postgres -c "SELECT pgraft_kv_put('pgraft/backup/test/passed', '@{[ time() ]} 1 other pg_amcheck')" >/dev/null
+exit 1
+END
+	chmod(0755, "$directory/bin/pgbackrest") or die "could not change a mode: $!";
+	like(restore_test(2), qr/^1 .*a repository could not be read/s, 'a test fails before it has the lock');
+	like(test_health(1), qr/^ok .*backup other/, 'a newer proof counts instead');
 	return;
 }
 

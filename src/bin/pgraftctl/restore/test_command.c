@@ -24,6 +24,7 @@
 
 #define DEFAULT_DAYS CppAsString2(PGRAFT_TEST_DEFAULT_DAYS)
 
+#define LAST_PROOF "md5(coalesce(pgraft_kv_get('" PGRAFT_TEST_PASSED_KEY "'), ''))"
 #define FORGET_SKIPS "pgraft_kv_delete_prefix('" PGRAFT_TEST_SKIPPED_PREFIX "')"
 
 static int	run_command(CtlOptions *options);
@@ -47,6 +48,9 @@ static bool turns_off = false;
 
 /* It takes the outcome if the user's server has stopped meanwhile. */
 static PGconn *primary = NULL;
+
+/* The last proof when this test began */
+static const char *earlier_proof = "";
 
 static const CtlOption directory_option = {
 	.name = "directory", .argument = "DIR",
@@ -190,6 +194,7 @@ run_test(CtlRestoreTest *test, int timeout_seconds)
 
 	if (reason != NULL)
 		return skip(test, reason);
+	earlier_proof = ctl_value_or_empty(ctl_read(test->connection, "SELECT " LAST_PROOF, 0, NULL, CTL_OR_EXIT));
 	test->stanza = ctl_read_stanza(NULL);
 	if (ctl_end_requested)
 		return skip(test, "it was interrupted");
@@ -298,19 +303,34 @@ pass(const CtlRestoreTest *test)
 	const CtlTestProgress *progress = test->progress;
 	const char *tools = !progress->has_run_checksums ? "pg_amcheck" :
 		progress->has_run_amcheck ? "pg_amcheck and pg_checksums" : "pg_checksums";
+	const char *proven = "";
 
+	for (int i = 0; i < test->stanza.n_repositories; i++)
+	{
+		const CtlBackup *full = ctl_last_backup(&test->stanza, test->stanza.repositories[i].key, true);
+
+		if (full != NULL)
+			proven = psprintf("%s%d %s\n", proven, full->repository, full->label);
+	}
 	ctl_progress("The restore test has passed.  Backup %s was restored in %.1f s, and checked by %s.\n", progress->slowest,
 				 (double) progress->restore_ms / 1000, tools);
-	return record(test, "SELECT pgraft_kv_put('" PGRAFT_TEST_PASSED_KEY "', $1), pgraft_kv_delete('" PGRAFT_TEST_FAILED_KEY "'), " FORGET_SKIPS,
-				  psprintf(INT64_FORMAT " " INT64_FORMAT " %s %s", (int64) time(NULL), progress->restore_ms,
-						   progress->slowest, tools)) ? CTL_OK : CTL_UNKNOWN;
+	return record(test, "SELECT pgraft_kv_put('" PGRAFT_TEST_PROVEN_KEY "', $1)", proven) &&
+		record(test, "SELECT pgraft_kv_put('" PGRAFT_TEST_PASSED_KEY "', $1), pgraft_kv_delete('" PGRAFT_TEST_FAILED_KEY "'), " FORGET_SKIPS,
+			   psprintf(INT64_FORMAT " " INT64_FORMAT " %s %s", (int64) time(NULL), progress->restore_ms,
+						progress->slowest, tools)) ? CTL_OK : CTL_UNKNOWN;
 }
 
 static int
 fail(const CtlRestoreTest *test, const char *cause)
 {
 	pg_log_error("the restore test has failed: %s", cause);
-	(void) record(test, "SELECT pgraft_kv_put('" PGRAFT_TEST_FAILED_KEY "', $1), " FORGET_SKIPS,
+
+	/*
+	 * a repository is read without the lock, so another test may have passed
+	 * meanwhile
+	 */
+	(void) record(test, psprintf("SELECT pgraft_kv_put('" PGRAFT_TEST_FAILED_KEY "', $1), " FORGET_SKIPS
+								 " WHERE " LAST_PROOF " = '%s'", earlier_proof),
 				  psprintf("on %s: %s", describe_place(test), cause));
 	return CTL_FAILED;
 }
