@@ -278,6 +278,12 @@ extern void pgraft_ha_check_restore_order(void);
 /* Returns whether an order has arrived since that check.  Called once, when the transaction has ended. */
 extern bool pgraft_ha_restore_has_overtaken(void);
 
+/* Returns whether a timeline of this server began with a restore. */
+extern bool pgraft_ha_timeline_is_restored(TimeLineID timeline);
+
+/* Ends the connection of a member's walreceiver if this server has restored data. */
+extern void pgraft_ha_check_member_may_stream(void);
+
 /* ---- sequences.c ---- */
 /* Returns the OIDs of the sequences that this transaction has locked, as nextval() does. */
 extern List *pgraft_ha_used_sequences(void);

@@ -27,13 +27,11 @@
 #include <unistd.h>
 
 #include "access/xlog.h"
-#include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
 #include "utils/guc.h"
 
 #include "pgraft/restore_policy.h"
 #include "pgraft/settings.h"
-#include "pgraft/wal_text.h"
 
 #include "executor_internal.h"
 
@@ -75,10 +73,7 @@ bool
 pgraft_ha_has_unordered_restore(void)
 {
 	const PgraftHaDocument *document = &here->document;
-	PgraftRestoreRequest request;
 	TimeLineID	timeline = 0;
-	char		path[MAXPGPATH];
-	const char *history;
 
 	if (!RecoveryInProgress() || document->phase == PGRAFT_HA_FOLLOWING ||
 		pgraft_ha_restoring_member(document) == (uint32) pgraft_node_id ||
@@ -89,12 +84,7 @@ pgraft_ha_has_unordered_restore(void)
 	if (here->local.role != PGRAFT_HA_ROLE_SEALED && here->local.role != PGRAFT_HA_ROLE_REWIND)
 		return false;
 	(void) GetXLogReplayRecPtr(&timeline);
-	request = read_request();
-	if (pgraft_is_restore_request(&request) && request.timeline != 0)
-		return request.timeline == timeline;
-	TLHistoryFilePath(path, timeline);
-	history = pgraft_ha_read_file(path);
-	return history != NULL && pgraft_ends_at_target(history) && !pgraft_ha_watch_catch_up();
+	return timeline != 0 && pgraft_ha_timeline_is_restored(timeline) && !pgraft_ha_watch_catch_up();
 }
 
 void

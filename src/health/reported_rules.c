@@ -367,8 +367,8 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member was restored to a point in time, and no restore is ordered.  It keeps that data, and does not count for a failover.",
 		.detail = "was restored to a point in time, and keeps that data until an operator decides",
-		.hint = "On $N, \"pgraftctl restore\" lets all members continue with that data.  "
-		"\"pgraftctl stop\" and \"pgraftctl rejoin --force\" discard it.",
+		.hint = "On member $M, with its -D or --cluster, \"pgraftctl stop\" and \"pgraftctl rejoin --force\" discard that "
+		"data.  \"pgraftctl restore\" there lets all members continue with it, and discards what is newer.",
 	},
 	{.code = PGRAFT_CODE_NO_PROBE_SLOT, .check = "member progress", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -123,9 +123,13 @@ admit_client(Port *port, int status)
 
 	if (previous_authentication)
 		previous_authentication(port, status);
-	if (status != STATUS_OK || pgraft_ha_shared == NULL ||
-		(is_physical && pgraft_ha_claims_membership(port->cmdline_options)))
+	if (status != STATUS_OK || pgraft_ha_shared == NULL)
 		return;
+	if (is_physical && pgraft_ha_claims_membership(port->cmdline_options))
+	{
+		pgraft_ha_check_member_may_stream();
+		return;
+	}
 	if (!am_walsender)
 	{
 		logged_in_at = pgraft_monotonic_ms();

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * restore_order.c
- *	  Keeps clients from committing while a restore is ordered (src/document/orders.c).
+ *	  Keeps clients from committing while a restore is ordered, and members from reading restored data.
  *
  * A commit is checked twice.  Before its record is written, it fails.  If the order arrives after that check,
  * the client gets no answer (guard.c).  So each acknowledged commit was in the WAL before this server showed
@@ -16,13 +16,19 @@
  */
 #include "postgres.h"
 
+#include <unistd.h>
+
 #include "access/xlog.h"
+#include "access/xlog_internal.h"
+#include "access/xlogrecovery.h"
 #include "miscadmin.h"
 #include "storage/ipc.h"
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/member_formats.h"
 #include "pgraft/restored.h"
+#include "pgraft/wal_text.h"
 
 static bool is_exempt(void);
 
@@ -62,4 +68,45 @@ pgraft_ha_restore_has_overtaken(void)
 
 	has_passed = false;
 	return had_passed && pg_atomic_read_u32(&pgraft_ha_shared->restoring_member) != 0;
+}
+
+/* Only the request shows a recovery without a target. */
+bool
+pgraft_ha_timeline_is_restored(TimeLineID timeline)
+{
+	PgraftRestoreRequest request;
+	char		path[MAXPGPATH];
+	const char *history;
+
+	(void) pgraft_parse_restore_request(pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_RESTORED)), &request);
+	if (pgraft_is_restore_request(&request) && request.timeline == timeline)
+		return true;
+	TLHistoryFilePath(path, timeline);
+	history = pgraft_ha_read_file(path);
+	return history != NULL && pgraft_ends_at_target(history);
+}
+
+/*
+ * After a start of the whole cluster, the document may still name this server as the primary.  Its standbys
+ * would fetch the history files of the recovery, skip those numbers, and archive the files.  The cluster
+ * never stays on a restored timeline, because a promotion follows it.  The source of a standby cluster may.
+ */
+void
+pgraft_ha_check_member_may_stream(void)
+{
+	PgraftHaDocument *document = palloc(sizeof(PgraftHaDocument));
+	TimeLineID	timeline = 0;
+
+	pgraft_ha_read_document(document);
+	if (RecoveryInProgress())
+		(void) GetXLogReplayRecPtr(&timeline);
+	else
+		timeline = GetWALInsertionTimeLine();
+	if ((access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0) ||
+		(document->phase != PGRAFT_HA_FOLLOWING && timeline != 0 &&
+		 pgraft_ha_timeline_is_restored(timeline)))
+		ereport(FATAL,
+				(errcode(ERRCODE_CANNOT_CONNECT_NOW),
+				 errmsg("this server was restored to a point in time, so no member can stream from it")));
+	pfree(document);
 }

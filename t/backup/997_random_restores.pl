@@ -129,11 +129,22 @@ sub switch_over
 	return;
 }
 
-# Returns whether the repository has a backup in the past of a moment.
+# Returns a moment of the round's age.  Most rounds skip those whose backups have expired, which are refused at once.
+sub choose_target
+{
+	my ($round) = @_;
+	my @backups = stored_backups();
+	my $candidates = sub { grep { $round->{choice} < 0.05 || has_backup_for($_, @backups) } @moments };
+
+	mark() if !$candidates->();
+	my @usable = $candidates->();
+	return $usable[ max(0, $#usable - $round->{target_age}) ];
+}
+
+# Returns whether one of these backups lies in the past of a moment.
 sub has_backup_for
 {
-	my ($moment) = @_;
-	my @backups = stored_backups();
+	my ($moment, @backups) = @_;
 
 	for (my $at = $moment; $at->{branch}; $at = $at->{branch}{target} // {})
 	{
@@ -152,8 +163,8 @@ sub play
 	my ($name, $began) = ($round->{name}, time());
 
 	$_->() for @{ $round->{steps} };
-	my $target = $moments[ max(0, $#moments - $round->{target_age}) ];
-	my $is_possible = has_backup_for($target);
+	my $target = choose_target($round);
+	my $is_possible = has_backup_for($target, stored_backups());
 	my $id = prepare($round);
 
 	note("$name: member $id to $target->{text}; ", join(', ', map { "$_ = " . (ref $round->{$_} ? "@{ $round->{$_} }" : $round->{$_}) } grep { $_ ne 'steps' } sort keys %$round));
@@ -282,7 +293,7 @@ sub check_discarded
 	my $seconds = pop(@discarded)->{start};
 	my $time = strftime('%F %T', gmtime($seconds)) . sprintf('.%06d+00', ($seconds - int($seconds)) * 1e6);
 
-	return if !has_backup_for({ branch => $branch, seconds => $seconds });
+	return if !has_backup_for({ branch => $branch, seconds => $seconds }, stored_backups());
 	succeeds([ qw(scratch open), $scratch, '-D', $data{$primary}, '--target-time', $time ], qr/./, "$name: a scratch server for the time before it");
 	my %found = map { $_ => 1 } split ' ', scratch_query($scratch, PgraftRestoreLedger::ROWS);
 
