@@ -114,7 +114,7 @@ prepare(InPlace *restore, CtlRecovery *recovery)
 	if (primary != NULL)
 	{
 		ctl_complete_target(primary, &ctl_given_target);
-		segment = ctl_commit_and_archive(primary, options->timeout_seconds);
+		segment = ctl_archive_commits(primary, options->timeout_seconds);
 		if (segment == NULL && !accepts_loss(restore, ARCHIVER_HINT))
 			return false;
 	}

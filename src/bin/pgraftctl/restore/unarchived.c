@@ -22,7 +22,7 @@
 #include "restore/order.h"
 #include "server/server.h"
 
-/* The name lets it pass a standing order, which this command may be about to replace. */
+/* The name lets it pass a standing order. */
 #define EMPTY_COMMIT \
 	"SELECT set_config('application_name', '" PGRAFT_RESTORE_SESSION "', true)," \
 	" set_config('synchronous_commit', 'local', true), pg_current_xact_id()"
@@ -66,25 +66,17 @@ bool
 ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
 {
 	ctl_complete_target(primary, target);
-	return ctl_commit_and_archive(primary, seconds) != NULL;
+	return ctl_archive_commits(primary, seconds) != NULL;
 }
 
 /* Recovery stops only at a commit after its target, so an idle cluster needs one. */
 const char *
-ctl_commit_and_archive(PGconn *primary, int seconds)
-{
-	if (ctl_succeeded(ctl_try_query(primary, EMPTY_COMMIT, 0, NULL, CTL_SLOW_SECONDS)))
-		return ctl_archive_commits(primary, seconds);
-	pg_log_warning("could not ask the primary to archive its newest commits: %s", ctl_reason(primary));
-	return NULL;
-}
-
-const char *
 ctl_archive_commits(PGconn *primary, int seconds)
 {
-	const char *segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)",
-												  0, NULL, CTL_LONG_SECONDS));
+	const char *segment = NULL;
 
+	if (ctl_succeeded(ctl_try_query(primary, EMPTY_COMMIT, 0, NULL, CTL_SLOW_SECONDS)))
+		segment = ctl_value(ctl_try_query(primary, "SELECT pg_walfile_name(pg_switch_wal() - 1)", 0, NULL, CTL_LONG_SECONDS));
 	if (segment != NULL && await_archiver(primary, segment, seconds))
 		return segment;
 	if (segment == NULL)
