@@ -152,6 +152,7 @@ sub without_primary
 # All members crash with a commit that is not archived.  Returns a time after it.
 sub after_a_crash
 {
+	archive_all(1);
 	my $time = commit(7);
 
 	$cluster->stop_run($_, 'TERM') for 2, 3;

@@ -160,8 +160,16 @@ static bool
 archives_for_order(const CtlOptions *options, PGconn *primary)
 {
 	const char *segment = ctl_archive_commits(primary, options->timeout_seconds);
+	CtlStanza	stanza;
 
-	return segment != NULL && ctl_archive_has(options->data_directory, segment);
+	if (segment == NULL)
+		return false;
+
+	/* "restore_command" cannot list files */
+	if (!ctl_has_target(&ctl_given_target))
+		return ctl_archive_has(options->data_directory, segment);
+	stanza = ctl_read_stanza(NULL);
+	return ctl_repository_reaches(&stanza, primary, segment);
 }
 
 int
