@@ -21,7 +21,7 @@ extern const CtlCommand ctl_cmd_cancel_restore;
 
 /* ---- unarchived.c ---- */
 
-/* Has the primary commit once more, and archive everything.  Returns the last segment, or NULL after a warning. */
+/* Has the primary commit and archive.  Returns the last segment, or NULL after a warning. */
 extern const char *ctl_archive_commits(PGconn *primary, int seconds);
 
 /* Returns whether the repository has all WAL from a backup up to that segment.  Warns if not. */
