@@ -69,7 +69,8 @@ add_change(void)
 	PgraftChange *change = &model.changes[model.n++];
 	uint32		kind = draw(1000);
 
-	*change = (PgraftChange) {model.revision, PGRAFT_CHANGE_PUT, draw_name(1), {noise + draw(1000), 0}};
+	*change = (PgraftChange) {model.revision, PGRAFT_CHANGE_PUT, draw_name(1), {NULL, 0}, false};
+	change->value.data = noise + draw(1000);
 	if (kind == 0)
 		change->kind = PGRAFT_CHANGE_GAP;
 	else if (kind < 5)
