@@ -220,8 +220,7 @@ archiver_text(uint32 fault)
 		[PGRAFT_ARCHIVER_NO_LIBRARY] = "its \"archive_library\" is missing",
 		[PGRAFT_ARCHIVER_NO_PROGRAM] = "a program of its \"archive_command\" is missing",
 		[PGRAFT_ARCHIVER_NOT_EXECUTABLE] = "a program of its \"archive_command\" is not executable",
-		[PGRAFT_ARCHIVER_NO_INTERPRETER] = "the first line of the script in its \"archive_command\" names a missing "
-		"interpreter, or ends with a carriage return",
+		[PGRAFT_ARCHIVER_NO_INTERPRETER] = "the first line of the script in its \"archive_command\" names a missing interpreter, or ends with a carriage return",
 		[PGRAFT_ARCHIVER_NO_DIRECTORY] = "the directory in its \"archive_command\" is missing or not writable",
 		[PGRAFT_ARCHIVER_NO_REPOSITORY] = "it cannot use the backup repository"
 	};

@@ -72,9 +72,14 @@ sub scratch_server
 	return;
 }
 
+# The order needs the present objects, and the backup has the old ones.
 sub in_place
 {
-	succeeds([ qw(restore --yes -D), $data{1}, '--target-time', $target ], qr/is the primary, with the restored data/, 'restore');
+	my @restore = (qw(restore --yes -D), $data{1}, '--target-time', $target);
+
+	refused(\@restore, 1, qr/run "ALTER EXTENSION pgraft UPDATE"/, 'restore with old objects on the primary');
+	$cluster->query(1, 'SET client_min_messages = warning; ALTER EXTENSION pgraft UPDATE');
+	succeeds(\@restore, qr/is the primary, with the restored data/, 'restore');
 	check_versions($sockets, $port{1}, 'restore');
 	$cluster->stop(1, 'immediate');
 	return;

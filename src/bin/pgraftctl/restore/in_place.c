@@ -48,6 +48,7 @@ static bool check_order_stands(const InPlace *restore);
 static void hand_over(const InPlace *restore);
 static bool await_primary(const InPlace *restore, int except, CtlState *state);
 static bool stop_member(const InPlace *restore, CtlLocalMember *member);
+static bool stop_server(CtlOptions *options);
 static bool admit(const char *directory, CtlLocalMember *member);
 static bool replace_data(const CtlOptions *options, const CtlLocalMember *member,
 						 const CtlRecovery *recovery);
@@ -285,7 +286,7 @@ stop_member(const InPlace *restore, CtlLocalMember *member)
 {
 	const char *directory = restore->options->data_directory;
 
-	if (ctl_end_requested || ctl_cmd_stop.run(restore->options) != CTL_OK ||
+	if (ctl_end_requested || !stop_server(restore->options) ||
 		!(ctl_has_supervisor_lock() || ctl_lock_supervisor(directory)) || !admit(directory, member))
 		return false;
 	if (member->facts.is_running)
@@ -295,6 +296,24 @@ stop_member(const InPlace *restore, CtlLocalMember *member)
 	return (restore->saved_copy == NULL || ctl_save_data(directory, restore->saved_copy)) &&
 		!ctl_end_requested &&
 		ctl_remove_file(pgraft_member_file_path(member->identity.directory, PGRAFT_FILE_CHECKSUM_FAILED));
+}
+
+/* Stops the server.  A signal cannot take that back, so it takes effect afterwards. */
+static bool
+stop_server(CtlOptions *options)
+{
+	sigset_t	signals;
+	sigset_t	before;
+	int			code;
+
+	sigemptyset(&signals);
+	sigaddset(&signals, SIGINT);
+	sigaddset(&signals, SIGTERM);
+	sigaddset(&signals, SIGHUP);
+	(void) sigprocmask(SIG_BLOCK, &signals, &before);
+	code = ctl_cmd_stop.run(options);
+	(void) sigprocmask(SIG_SETMASK, &before, NULL);
+	return code == CTL_OK;
 }
 
 /* Passes the gate.  What an interrupted repair or restore has left is about to be replaced. */
