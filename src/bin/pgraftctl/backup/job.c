@@ -180,7 +180,7 @@ await_other_job(PGconn *connection, const char *directory)
 			record_failure(connection);
 			exit(CTL_FAILED);
 		}
-		pg_usleep(USECS_PER_SEC);
+		ctl_pause(1000);
 	}
 }
 
