@@ -120,7 +120,7 @@ decides_status(const char *rest)
 static const char *
 read_command(const char *text, Command *command)
 {
-	char		ignored[PGRAFT_ARCHIVE_WORD_SIZE];
+	char		ignored[PGRAFT_ARCHIVE_WORD_SIZE] = "";
 
 	command->n = 0;
 	command->output[0] = '\0';
