@@ -160,6 +160,7 @@ static void
 await_other_job(PGconn *connection, const char *directory)
 {
 	const char *path = psprintf("%s/global", directory);
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, CTL_SECONDS(1));
 	int			lock = open(path, O_RDONLY | O_CLOEXEC);
 
 	if (lock < 0)
@@ -180,7 +181,8 @@ await_other_job(PGconn *connection, const char *directory)
 			record_failure(connection);
 			exit(CTL_FAILED);
 		}
-		ctl_pause(1000);
+		if (!ctl_keep_waiting(&wait))
+			exit(CTL_FAILED);
 	}
 }
 
