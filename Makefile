@@ -474,7 +474,7 @@ $(BUILD)/reference/member_files: test/reference/member_files.c $(FRONT_LIB)
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(FRONT_CPPFLAGS) -o $@ $< $(FRONT_LIB) $(LDFLAGS) $(FRONT_LIBS)
 
-$(BUILD)/reference/health_rules: test/reference/health_rules.c $(BUILD)/server/health/rules.o $(BUILD)/server/health/reported_rules.o \
+$(BUILD)/reference/health_rules: test/reference/health_rules.c $(patsubst src/%.c,$(BUILD)/server/%.o,$(call sources,src/health/*rules.c)) \
 		$(BUILD)/server/document/problems.o
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -o $@ $< $(filter %.o,$^) $(LDFLAGS) $(FRONT_LIBS)

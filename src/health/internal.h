@@ -3,8 +3,8 @@
  * internal.h
  *	  What the files of the health engine share.
  *
- *		rules.c			the table of codes: check, severity, detail, hint
- *		reported_rules.c	the same for the problems that members report
+ *		rules.c			looks up the rule of a code
+ *		*_rules.c		the tables of rules: code, check, severity, detail, hint
  *		engine.c		the table of checks; joins findings to rows
  *		findings.c		creates findings from rules
  *		consensus.c		checks of both modes
@@ -67,6 +67,11 @@ typedef struct HealthContext
 	"\"SELECT sourcefile FROM pg_settings WHERE name = 'recovery_min_apply_delay'\" on that member shows where " \
 	"the delay is set.  Remove it there and reload, or use \"pgraftctl config edit\" if all members share it."
 
+/* For the rules whose hint comes from pgraft_advice_hint(). */
+#define BRING_BACK_OR_FORCE \
+	"Start the missing members, or restore the network to them.  Only if they are permanently lost and " \
+	"switched off, run the command that \"pgraftctl status\" shows.  It can lose transactions."
+
 #define NUMBER(value) psprintf(INT64_FORMAT, (int64) (value))
 #define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)
 
@@ -78,9 +83,19 @@ extern const PgraftHealthRule *pgraft_health_rule(PgraftCode code);
 /* Returns the rules one by one from position 0, and then NULL. */
 extern const PgraftHealthRule *pgraft_health_rule_at(size_t position);
 
-/* ---- reported_rules.c ---- */
-extern const PgraftHealthRule pgraft_reported_rules[];
-extern const size_t pgraft_n_reported_rules;
+/* ---- *_rules.c ---- */
+
+typedef struct HealthRules
+{
+	const PgraftHealthRule *rules;
+	size_t		count;
+} HealthRules;
+
+extern const HealthRules pgraft_primary_rules;
+extern const HealthRules pgraft_member_rules;
+extern const HealthRules pgraft_server_rules;
+extern const HealthRules pgraft_backup_rules;
+extern const HealthRules pgraft_reported_rules;
 
 /* ---- findings.c ---- */
 

@@ -3,7 +3,7 @@
  * reported_rules.c
  *	  The rules for the problems that each member reports of itself (src/ha/problems.c).
  *
- * These codes are in the consensus log, so they never change.  rules.c has the other rules.
+ * These codes are in the consensus log, so they never change.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,7 +18,7 @@
 
 #define WEEK (7 * 86400)
 
-const PgraftHealthRule pgraft_reported_rules[] = {
+static const PgraftHealthRule rules[] = {
 	{.code = PGRAFT_CODE_COMMITS_WAIT, .check = "waiting commits", .severity = PGRAFT_CRITICAL,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A commit has waited for standbys for a second, or the standbys that it needs are missing.",
@@ -552,4 +552,4 @@ const PgraftHealthRule pgraft_reported_rules[] = {
 	},
 };
 
-const size_t pgraft_n_reported_rules = lengthof(pgraft_reported_rules);
+const HealthRules pgraft_reported_rules = {rules, lengthof(rules)};
