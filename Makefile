@@ -60,7 +60,7 @@ HTTPD_SOURCES = $(call sources,src/httpd/*.c)
 # the unit tests and the fuzzer link these
 HTTP_PARSERS = src/httpd/parse.c src/http/body.c
 
-OBJS = $(SERVER_SOURCES:src/%.c=$(BUILD)/server/%.o)
+OBJS = $(SERVER_SOURCES:src/%.c=$(BUILD)/server/%.o) $(BUILD)/server/http/page_files.o
 RAFT_OBJS = $(RAFT_SOURCES:src/%.c=$(BUILD)/%.o)
 FRONT_OBJS = $(patsubst src/%.c,$(BUILD)/front/%.o,$(FRONT_SOURCES) $(HTTP_PARSERS))
 # the policy with its assertions, for the unit tests and the simulator of HA mode
@@ -377,6 +377,16 @@ graph: all
 $(BUILD)/server/%.o: src/%.c
 	@$(MAKEDIR)
 	$(CC) $(CFLAGS) $(CPPFLAGS) -c -o $@ $<
+
+# The status page's style and script become C strings, because GCC 11 has no #embed.
+$(BUILD)/server/http/page_files.o: $(SRC)src/http/page.css $(SRC)src/http/page.js
+	@$(MAKEDIR)
+	for type in css js; do \
+		echo "const char pgraft_page_$${type}[] ="; \
+		sed 's/[\\"?]/\\&/g; s/.*/"&\\n"/' $(SRC)src/http/page.$$type; \
+		echo ';'; \
+	done >$(@:.o=.c)
+	$(CC) $(CFLAGS) $(CPPFLAGS) -c -o $@ $(@:.o=.c)
 
 $(BUILD)/sql/pgraft--$(SQL_VERSION).sql: $(SQL_TOPICS:%=$(SRC)extension/src/%.sql)
 	@$(MAKEDIR)

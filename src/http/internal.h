@@ -10,7 +10,7 @@
  *		health.c		health checks
  *		node.c, cluster.c	/patroni; /cluster, /history, /config; in Patroni's form (json.c)
  *		metrics*.c		/metrics
- *		page.c			"/" for browsers
+ *		page*.c			"/" for browsers
  *		access.c, change.c	who may change something; switchovers and the like, in a
  *						process of their own
  *		body.c			the JSON body of such a request
@@ -223,6 +223,24 @@ extern void pgraft_http_append_config(StringInfo text, const PgraftHttpView *vie
 
 /* Appends the HTML status page. */
 extern void pgraft_http_append_page(StringInfo text, PgraftHttpView *view);
+
+/* ---- page_frame.c ---- */
+
+/* The texts of page.css and page.js, which the Makefile embeds */
+extern const char pgraft_page_css[];
+extern const char pgraft_page_js[];
+
+/* Appends the status page up to <main>.  In the title, `state` follows the cluster's name. */
+extern void pgraft_http_begin_page(StringInfo text, const PgraftHttpView *view, const char *state);
+
+/* Appends the status page from </main> on. */
+extern void pgraft_http_end_page(StringInfo text, const PgraftHttpView *view);
+
+/* Appends a string, escaped for an element or for an attribute in double quotes. */
+extern void pgraft_html_text(StringInfo text, const char *value);
+
+/* Appends one character, escaped in the same way. */
+extern void pgraft_html_character(StringInfo text, char character);
 
 /* ---- metrics.c ---- */
 

@@ -19,7 +19,6 @@
 #include "pgraft/settings.h"
 
 #include "internal.h"
-#include "page_frame.h"
 
 #define SHOWN_CHANGES 12
 
@@ -39,8 +38,6 @@ static void append_changes(StringInfo text, const PgraftHttpView *view);
 static void begin_table(StringInfo text, const char *title, const char *id,
 						const char *const *columns);
 static void begin_row(StringInfo text, const char *name);
-static void append_text(StringInfo text, const char *value);
-static void append_character(StringInfo text, char character);
 static void append_hint(StringInfo text, const char *hint);
 static void append_cell(StringInfo text, const char *name, const char *value);
 
@@ -50,18 +47,9 @@ static const char *const classes[] = {"good", "warning", "critical"};
 void
 pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 {
-	char		name[RAFT_NAME_SIZE];
 	const PgraftHealth *health = pgraft_check_health();
 
-	pgraft_own_name(name);
-	appendStringInfoString(text, page_begin);
-	appendStringInfoString(text, "<title>");
-	append_text(text, pgraft_cluster_id);
-	appendStringInfo(text, " %s</title>\n</head>\n<body>\n<h1>Cluster ", describe_cluster(view));
-	append_text(text, pgraft_cluster_id);
-	appendStringInfoString(text, "</h1>\n<p id=\"silent\" class=\"verdict critical\" role=\"alert\" hidden>"
-						   "<span>This server is no longer responding.  The information below may be out of "
-						   "date.</span></p>\n<main>\n");
+	pgraft_http_begin_page(text, view, describe_cluster(view));
 	append_summary(text, health);
 	append_members(text, view, health);
 	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
@@ -72,10 +60,7 @@ pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 	if (view->manages)
 		append_changes(text, view);
 	append_passed(text, health);
-	appendStringInfoString(text, "</main>\n<footer>As seen by ");
-	append_text(text, name);
-	appendStringInfoString(text, ".  For programs: <a href=\"/cluster\">/cluster</a>, <a href=\"/metrics\">/metrics</a>.</footer>\n");
-	appendStringInfoString(text, page_end);
+	pgraft_http_end_page(text, view);
 }
 
 /* For the title, after the cluster's name. */
@@ -99,9 +84,9 @@ append_summary(StringInfo text, const PgraftHealth *health)
 	foreach(cell, health->rows)
 		problems += ((PgraftHealthRow *) lfirst(cell))->severity != PGRAFT_HEALTHY;
 	appendStringInfo(text, "<p class=\"verdict %s\" role=\"status\"><span>", classes[health->severity]);
-	append_text(text, (primary != NULL ? primary : pgraft_health_row(health, "leader"))->detail);
+	pgraft_html_text(text, (primary != NULL ? primary : pgraft_health_row(health, "leader"))->detail);
 	if (tolerance != NULL)
-		append_text(text, psprintf("  %s", tolerance->detail));
+		pgraft_html_text(text, psprintf("  %s", tolerance->detail));
 	if (problems > 0)
 		appendStringInfo(text, "  %d %s a problem.", problems, problems == 1 ? "check reports" : "checks report");
 	appendStringInfoString(text, "</span></p>\n");
@@ -227,7 +212,7 @@ append_finding(StringInfo text, const char *check, const PgraftFinding *finding)
 {
 	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[finding->severity],
 					 finding->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
-	append_text(text, pgraft_finding_text(finding));
+	pgraft_html_text(text, pgraft_finding_text(finding));
 	appendStringInfo(text, " (%s, <code>%s</code>)", check, pgraft_code_name(finding->rule->code));
 	if (finding->hint != NULL)
 	{
@@ -316,7 +301,7 @@ static void
 begin_row(StringInfo text, const char *name)
 {
 	appendStringInfoString(text, "<tr role=\"row\"><th role=\"rowheader\" scope=\"row\">");
-	append_text(text, name);
+	pgraft_html_text(text, name);
 	appendStringInfoString(text, "</th>");
 }
 
@@ -329,7 +314,7 @@ append_cell(StringInfo text, const char *name, const char *value)
 	else
 	{
 		appendStringInfo(text, "<td role=\"cell\" data-name=\"%s\">", name);
-		append_text(text, value);
+		pgraft_html_text(text, value);
 		appendStringInfoString(text, "</td>");
 	}
 }
@@ -344,7 +329,7 @@ append_hint(StringInfo text, const char *hint)
 	{
 		if (*hint != '"')
 		{
-			append_character(text, *hint);
+			pgraft_html_character(text, *hint);
 			continue;
 		}
 		quoted = !quoted;
@@ -352,30 +337,4 @@ append_hint(StringInfo text, const char *hint)
 	}
 	if (quoted)
 		appendStringInfoString(text, "</code>");
-}
-
-static void
-append_text(StringInfo text, const char *value)
-{
-	for (; *value != '\0'; value++)
-		append_character(text, *value);
-}
-
-static void
-append_character(StringInfo text, char character)
-{
-	switch (character)
-	{
-		case '<':
-			appendStringInfoString(text, "&lt;");
-			break;
-		case '&':
-			appendStringInfoString(text, "&amp;");
-			break;
-		case '"':
-			appendStringInfoString(text, "&quot;");
-			break;
-		default:
-			appendStringInfoChar(text, character);
-	}
 }

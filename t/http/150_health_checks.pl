@@ -92,7 +92,7 @@ sub page
 	like($page->{text}, qr/No problems were found\./, 'the status page of a healthy cluster reports no problems');
 	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'the status page lists the standbys');
 	like($page->{text}, qr/>the first primary</, 'the status page does not repeat the cause of an epoch');
-	is(scalar(() = $page->{text} =~ m{(?:src|href)="(?!/)}g), 0, 'the status page loads nothing from other hosts');
+	is(scalar(() = $page->{text} =~ m{(?:src|(?<!<a )href)="(?!/)}g), 0, 'the status page loads nothing from other hosts');
 	is($cluster->status_of($standby, '/', head => "Accept: */*\r\n"), 503,
 		'a client that is not a browser gets the health check instead of the page');
 	return;
