@@ -241,7 +241,7 @@ test: deps
 	@$(MAKE) --no-print-directory PG_CONFIG="$(PG_CONFIG)" RUN="--short unit sim regress tap" test-run
 
 test-full:
-	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http clients backup model
+	@PG_CONFIG="$(PG_CONFIG)" scripts/install-deps http browser clients backup model
 	@$(MAKE) --no-print-directory -k -j1 PG_CONFIG="$(PG_CONFIG)" RUN="--fresh $(FRESH) $(if $(REST),--rest,unit regress) sim tap model" \
 		test-run $(if $(SHARD),,test-pgbouncer)
 

@@ -1,4 +1,5 @@
 // Adjusts the search of the theme Material.  hooks.py loads this into each page.
+/* global __index, __worker */
 
 var __search = {
   // Material 8 splits a query only at blanks and hyphens, and takes "ERROR:" for the name of a field.

@@ -87,8 +87,10 @@ url_of(const PgraftHttpView *view, const PgraftMemberStatus *member)
 {
 	const PgraftHaMember *data = pgraft_ha_known_member(&view->document, member->member.id);
 	const char *host = data != NULL && !is_absolute_path(data->host) ? data->host : member->member.address;
-	int			port = data != NULL ? (int) data->problems.values[PGRAFT_CODE_HTTP_PORT] : pgraft_http_port;
+	int			port = pgraft_http_port;
 
+	if (data != NULL)
+		port = (int) data->problems.values[PGRAFT_CODE_HTTP_PORT];
 	if (port == 0)
 		return NULL;
 	return psprintf("%s://%s:%d/", pgraft_http_ssl ? "https" : "http",

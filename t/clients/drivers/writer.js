@@ -1,5 +1,6 @@
 // Stores rows with the function of the manual, and says what became of them.
 
+/* global store */
 // <the manual>
 
 const { randomUUID } = require('crypto')
