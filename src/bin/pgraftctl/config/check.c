@@ -39,7 +39,7 @@ static const char *const facts_query =
 " AND name NOT LIKE 'transaction\\_%'),"
 "'storage', json_build_object('data_checksums', current_setting('data_checksums')),"
 "'pg_hba.conf', (SELECT json_object_agg(rule, 'present') FROM hba),"
-"'order', (SELECT json_build_object('the rules', md5(string_agg(rule, ' ' ORDER BY number))) FROM hba),"
+"'order', (SELECT json_build_object('the rules', string_agg(rule, ' ' ORDER BY number)) FROM hba),"
 "'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
 "'extension', (SELECT json_object_agg(name, 'version ' || default_version) FROM pg_available_extensions),"
 "'library', (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"

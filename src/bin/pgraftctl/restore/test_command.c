@@ -24,7 +24,7 @@
 
 #define DEFAULT_DAYS CppAsString2(PGRAFT_TEST_DEFAULT_DAYS)
 
-#define LAST_PROOF "md5(coalesce(pgraft_kv_get('" PGRAFT_TEST_PASSED_KEY "'), ''))"
+#define LAST_PROOF "encode(sha256(convert_to(coalesce(pgraft_kv_get('" PGRAFT_TEST_PASSED_KEY "'), ''), 'UTF8')), 'hex')"
 #define FORGET_SKIPS "pgraft_kv_delete_prefix('" PGRAFT_TEST_SKIPPED_PREFIX "')"
 
 static int	run_command(CtlOptions *options);
