@@ -34,6 +34,7 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_UNREPORTED = 0, /* members do not report this code */
 	PGRAFT_UNIT_NONE,			/* the value is 1 */
 	PGRAFT_UNIT_COUNT,
+	PGRAFT_UNIT_MEMBER,			/* its id */
 	PGRAFT_UNIT_PERCENT,
 	PGRAFT_UNIT_MB,
 	PGRAFT_UNIT_SECONDS,
@@ -50,8 +51,8 @@ typedef enum PgraftProblemUnit
 
 /*
  * In detail and hint, $1 to $3 are arguments, $M is the id of the member concerned, $N its
- * name, and $D this server's data directory.  The detail of a reported problem continues
- * "Member 2 ", and $1 is the reported value.
+ * name, and $D this server's data directory.  Only commands use $M.  The detail of a reported problem
+ * follows the member's name, and $1 is the reported value.
  */
 typedef struct PgraftHealthRule
 {
@@ -74,6 +75,8 @@ typedef struct PgraftFinding
 	const PgraftHealthRule *rule;
 	PgraftSeverity severity;
 	uint32		member;			/* whom it concerns; 0 = the cluster */
+	uint32		about;			/* another member that a report names, or 0 */
+	bool		stands_alone;	/* it is not a consequence of another finding */
 	char	   *detail;
 	char	   *hint;
 } PgraftFinding;

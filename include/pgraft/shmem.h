@@ -141,6 +141,9 @@ extern void pgraft_read_status(PgraftStatus *status);
 /* Copies the list of members in the same way. */
 extern void pgraft_read_members(PgraftMembers *members);
 
+/* Returns the palloc'd name of a member, or "member ID" if there is no such member. */
+extern char *pgraft_member_name(uint32 id);
+
 /* Returns the monotonic clock in milliseconds.  All millisecond times in the status use it. */
 extern raft_time pgraft_monotonic_ms(void);
 

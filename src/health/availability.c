@@ -47,7 +47,7 @@ pgraft_check_primary(HealthContext *context)
 	else if (context->primary_works && document->phase == PGRAFT_HA_DRAINING)
 		FIND(context, PGRAFT_CODE_PRIMARY_HANDS_OVER, document->primary, epoch);
 	else if (context->primary_works)
-		context->fine = psprintf("Member %u is the primary of epoch %s.", document->primary, epoch);
+		context->fine = psprintf("%s is the primary of epoch %s.", pgraft_member_name(document->primary), epoch);
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
 		FIND(context, PGRAFT_CODE_PRIMARY_AWAITED, 0, NULL);
 	else if (document->phase == PGRAFT_HA_SEALING)
@@ -121,7 +121,7 @@ find_missing_reports(HealthContext *context)
 		const PgraftHaMember *member = &document->members[i];
 
 		if (!member->reported)
-			appendStringInfo(&names, "%s%s%s", names.len > 0 ? ", " : "", pgraft_health_name(context, member->id),
+			appendStringInfo(&names, "%s%s%s", names.len > 0 ? ", " : "", pgraft_member_name(member->id),
 							 pgraft_health_answers(context, member->id) ? "" : " (does not answer)");
 		else if (pgraft_health_is_manual(document, member))
 			has_manual = true;
@@ -303,7 +303,8 @@ pgraft_check_failover_time(HealthContext *context)
 	context->fine = psprintf("A failover would take %s after a crash, and about %s if the primary stops responding.%s",
 							 health->replay_ms < 1000 ? "about a second or less" :
 							 psprintf("about %s", SECONDS(health->replay_ms)), SECONDS(health->failover_ms),
-							 health->replay_ms < 1000 ? "" : psprintf("  Member %u must first replay its WAL.", slowest));
+							 health->replay_ms < 1000 ? "" :
+							 psprintf("  %s must first replay its WAL.", pgraft_member_name(slowest)));
 	if (health->replay_ms >= SLOW_REPLAY_MS)
 		FIND(context, PGRAFT_CODE_SLOW_FAILOVER, slowest, context->fine);
 }

@@ -22,7 +22,7 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_BACKUP_STALLED, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "A backup job hangs, or was killed.",
-		.detail = "The backup job on member $1 has made no progress for $3 s.",
+		.detail = "The backup job on $1 has made no progress for $3 s.",
 		.hint = "Check the repository's storage.  If process $2 on that machine still is the job, end it with "
 		"\"kill $2; kill -CONT $2\".  Then run \"pgraftctl backup\" on the primary's machine.",
 		.advice = "Check the repository's storage, end the process that the hint names, and run \"pgraftctl backup\" "
@@ -35,13 +35,13 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_BACKUP_FROM_PRIMARY, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The last backup has fallen back to the primary, although a standby was running and current.",
-		.detail = "The last backup has copied the primary, because it could not copy member $1.",
+		.detail = "The last backup has copied the primary, because it could not copy $1.",
 		.hint = "The job's output has the cause.  Check that the members reach each other's port 8432, and have the same "
 		"version of pgBackRest; after an update, run \"systemctl restart pgraft-backup-server\" on each.",
 	},
 	{.code = PGRAFT_CODE_BACKUP_FAILED, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The last scheduled backup has failed on a machine.",
-		.detail = "The last backup has failed on member $1.",
+		.detail = "The last backup has failed on $1.",
 		.hint = "The job's output has the cause; with \"apply\", run \"journalctl -u 'pgraft-backup@*'\" on that machine.  "
 		"Then run \"pgraftctl backup\" on the primary's machine.",
 	},
@@ -64,37 +64,37 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_UNAVAILABLE, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "A member cannot use the backup repository, which fails, hangs or is read-only.",
-		.detail = "Member $M cannot use the backup repository.",
+		.detail = "$N cannot use the backup repository.",
 		.hint = "Run \"pgraftctl repository check\" on that member to see the cause.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_MISSING, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "A member finds the backup repository empty.",
-		.detail = "Member $M finds the backup repository empty, and cannot archive WAL as the primary.",
+		.detail = "$N finds the backup repository empty, and cannot archive WAL as the primary.",
 		.hint = "Mount the shared storage on that machine.  If the repository is lost, create a new one with "
 		"\"pgraftctl repository claim\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_FOREIGN, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The backup repository belongs to another cluster, so this one does not write to it.",
-		.detail = "Member $M finds that the backup repository belongs to another cluster.",
+		.detail = "$N finds that the backup repository belongs to another cluster.",
 		.hint = "If a restore has replaced this cluster, stop its members.  If it is a copy, set another "
 		"\"backup.path\".  Only if it replaces the owner, run "
 		"\"pgraftctl repository claim\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_DIFFERS, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "The members do not all see the same backup repository.",
-		.detail = "Member $M sees another backup repository than the rest of the cluster.",
+		.detail = "$N sees another backup repository than the rest of the cluster.",
 		.hint = "Mount the same storage on all machines, and take a full backup.  If they all have the right one, run "
 		"\"pgraftctl repository claim\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_UNCLAIMED, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "Another cluster may be using the backup repository.  Archiving continues.",
-		.detail = "Member $M cannot tell whether another cluster uses the backup repository.",
+		.detail = "$N cannot tell whether another cluster uses the backup repository.",
 		.hint = "If this cluster is a copy, set another \"backup.path\".  Otherwise run "
 		"\"pgraftctl repository claim\" on the primary's machine.",
 	},
 	{.code = PGRAFT_CODE_REPOSITORY_UNCHECKED, .check = "backups", .severity = PGRAFT_WARNING,
 		.meaning = "A member has not checked the backup repository for ten minutes.",
-		.detail = "It is not known whether member $M can use the backup repository.",
+		.detail = "It is not known whether $N can use the backup repository.",
 		.hint = "Run \"pgraftctl repository check\" on that member.  Check its clock, and "
 		"\"systemctl status pgraft-repository-check.timer\".",
 	},

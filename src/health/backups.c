@@ -98,14 +98,14 @@ check_schedule(HealthContext *context)
 	check_running_job(context);
 	if (pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY)[0] != '\0')
 		FIND(context, PGRAFT_CODE_BACKUP_FROM_PRIMARY, 0,
-			 NUMBER(strtoll(pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY), NULL, 10)));
+			 pgraft_member_name((uint32) strtoll(pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY), NULL, 10)));
 	if (hours < 0 || strstr(failed, PGRAFT_BACKUP_BLOCKED) != NULL)
 		FIND(context, PGRAFT_CODE_BACKUP_IN_FUTURE, 0, NULL);
 	if (failed[0] != '\0')
 	{
 		int64		member = strtoll(failed, NULL, 10);
 
-		FIND(context, PGRAFT_CODE_BACKUP_FAILED, 0, NUMBER(member));
+		FIND(context, PGRAFT_CODE_BACKUP_FAILED, 0, pgraft_member_name((uint32) member));
 	}
 	if (hours >= max_hours)
 		FIND(context, PGRAFT_CODE_BACKUP_OVERDUE, 0, NUMBER(max_hours));
@@ -124,6 +124,6 @@ check_running_job(HealthContext *context)
 	if (sscanf(pgraft_health_stored(PGRAFT_BACKUP_RUNNING_KEY), PGRAFT_BACKUP_RUNNING_FORMAT,
 			   &member, &pid, &renewed_at, &seconds) == 4 &&
 		time(NULL) - renewed_at > seconds && pgraft_health_answers(context, (uint32) member))
-		FIND(context, PGRAFT_CODE_BACKUP_STALLED, 0, NUMBER(member), NUMBER(pid),
+		FIND(context, PGRAFT_CODE_BACKUP_STALLED, 0, pgraft_member_name((uint32) member), NUMBER(pid),
 			 NUMBER(time(NULL) - renewed_at));
 }

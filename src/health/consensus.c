@@ -70,7 +70,7 @@ pgraft_check_rollback(HealthContext *context)
 	if (status->conflicts_with != 0)
 		FIND(context, PGRAFT_CODE_HISTORIES_DIFFER,
 			 context->confirmed ? status->conflicts_with : context->self,
-			 NUMBER(context->self), NUMBER(status->conflicts_with));
+			 pgraft_member_name(context->self), pgraft_member_name(status->conflicts_with));
 	else if (status->rolled_back != 0)
 		FIND(context, PGRAFT_CODE_ROLLED_BACK, status->rolled_back, NULL);
 }
@@ -81,7 +81,7 @@ pgraft_check_leader(HealthContext *context)
 	uint32		leader = context->status.raft.leader;
 
 	if (context->confirmed)
-		context->fine = psprintf("Member %u leads.", leader);
+		context->fine = psprintf("%s leads.", pgraft_member_name(leader));
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
 		FIND(context, PGRAFT_CODE_LEADER_AWAITED, 0, NULL);
 	else if (context->status.worker_state != PGRAFT_WORKER_RUNNING)
@@ -123,8 +123,8 @@ pgraft_check_store(HealthContext *context)
 	pgraft_kv_get_stats(&store);
 	context->fine = psprintf("Keys and values use %s of %s MB.%s", NUMBER(store.memory_bytes / MEGABYTE),
 							 NUMBER(store.limit_bytes / MEGABYTE), smallest == 0 ? "" :
-							 psprintf(" \"pgraft.max_store_size\" allows more here, but member %u lacks the memory for it.",
-									  smallest));
+							 psprintf(" \"pgraft.max_store_size\" allows more here, but %s lacks the memory for it.",
+									  pgraft_member_name(smallest)));
 	if (store.memory_bytes * 100 >= store.limit_bytes * STORE_PERCENT)
 		FIND(context, PGRAFT_CODE_STORE_FULL, 0, context->fine);
 }
@@ -159,7 +159,7 @@ pgraft_check_members(HealthContext *context)
 			(data != NULL && find_standby(context, data));
 		if (data != NULL && pgraft_turn_waits(data->repair_turn))
 			FIND(context, PGRAFT_CODE_REPAIR_WAITS, data->id,
-				 pgraft_health_name(context, data->repair_awaits),
+				 pgraft_member_name(data->repair_awaits),
 				 data->repair_turn == PGRAFT_TURN_KEEPS_VOTE ? "the majority needs its vote" :
 				 "the cluster needs its copy of the data");
 		if (data != NULL || !context->ha)
@@ -183,7 +183,7 @@ find_replacements(HealthContext *context)
 		const PgraftHaReplacement *record = &context->document.replacements[i];
 
 		FIND(context, PGRAFT_CODE_MEMBER_BEING_REPLACED, record->id,
-			 record->name[0] != '\0' ? record->name : pgraft_health_name(context, record->id));
+			 record->name[0] != '\0' ? record->name : pgraft_member_name(record->id));
 	}
 }
 
@@ -202,7 +202,7 @@ find_clones(HealthContext *context)
 		bool		is_member = pgraft_ha_known_member(&context->document, clone->member) != NULL;
 
 		FIND(context, PGRAFT_CODE_MEMBER_CLONING, clone->member,
-			 is_member ? pgraft_health_name(context, clone->member) : psprintf("new member %u", clone->member),
+			 is_member ? pgraft_member_name(clone->member) : psprintf("new member %u", clone->member),
 			 clone->progress);
 		ids = lappend_int(ids, (int) clone->member);
 	}

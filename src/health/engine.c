@@ -115,7 +115,7 @@ char *
 pgraft_finding_text(const PgraftFinding *finding)
 {
 	return finding->rule->unit == PGRAFT_UNIT_UNREPORTED ? finding->detail :
-		psprintf("Member %u %s.", finding->member, finding->detail);
+		psprintf("%s %s.", pgraft_member_name(finding->member), finding->detail);
 }
 
 const char *
@@ -277,7 +277,7 @@ join_details(const HealthContext *context, const Check *check)
 		else if (is_report && after_report)
 		{
 			text.len--;			/* the sentence continues */
-			appendStringInfo(&text, "; member %u %s.", finding->member, finding->detail);
+			appendStringInfo(&text, "; %s %s.", pgraft_member_name(finding->member), finding->detail);
 		}
 		else
 			appendStringInfo(&text, "%s%s", text.len > 0 ? " " : "", pgraft_finding_text(finding));

@@ -28,9 +28,8 @@
 
 #include "internal.h"
 
-static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *name,
-								   const char *const *arguments);
-static char *expand(const char *text, uint32 member, const char *name, const char *const *arguments);
+static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *const *arguments);
+static char *expand(const char *text, uint32 member, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
 static const char *archiver_text(uint32 fault);
 static const char *slot_text(int64 hash);
@@ -45,17 +44,6 @@ pgraft_health_answers(const HealthContext *context, uint32 member)
 		if (context->members.members[i].member.id == member)
 			return pgraft_member_answers(&context->status, &context->members.members[i]);
 	return member == context->self;
-}
-
-const char *
-pgraft_health_name(const HealthContext *context, uint32 member)
-{
-	int			i;
-
-	for (i = 0; i < context->members.n_members; i++)
-		if (context->members.members[i].member.id == member)
-			return context->members.members[i].member.name;
-	return psprintf("node%u", member);
 }
 
 const PgraftProblems *
@@ -80,8 +68,7 @@ pgraft_health_find(HealthContext *context, PgraftCode code, uint32 member, const
 
 	if (rule == NULL)
 		elog(ERROR, "health code \"%s\" has no rule", pgraft_code_name(code));
-	context->findings = lappend(context->findings,
-								make_finding(rule, member, pgraft_health_name(context, member), arguments));
+	context->findings = lappend(context->findings, make_finding(rule, member, arguments));
 	return llast(context->findings);
 }
 
@@ -118,7 +105,8 @@ pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 		if (rule == NULL)
 			continue;
 		arguments[0] = value_text(rule, value);
-		finding = make_finding(rule, member, NULL, arguments);
+		finding = make_finding(rule, member, arguments);
+		finding->about = rule->unit == PGRAFT_UNIT_MEMBER ? (uint32) value : 0;
 		if (rule->critical != 0 &&
 			(rule->unit == PGRAFT_UNIT_TIME ? value < (int64) time(NULL) + rule->critical :
 			 value >= rule->critical))
@@ -129,21 +117,21 @@ pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 }
 
 static PgraftFinding *
-make_finding(const PgraftHealthRule *rule, uint32 member, const char *name, const char *const *arguments)
+make_finding(const PgraftHealthRule *rule, uint32 member, const char *const *arguments)
 {
-	PgraftFinding *finding = palloc(sizeof(PgraftFinding));
+	PgraftFinding *finding = palloc0(sizeof(PgraftFinding));
 
 	finding->rule = rule;
 	finding->severity = rule->severity;
 	finding->member = member;
-	finding->detail = expand(rule->detail, member, name, arguments);
-	finding->hint = rule->hint != NULL ? expand(rule->hint, member, name, arguments) : NULL;
+	finding->detail = expand(rule->detail, member, arguments);
+	finding->hint = rule->hint != NULL ? expand(rule->hint, member, arguments) : NULL;
 	return finding;
 }
 
 /* Replaces the placeholders that health.h describes. */
 static char *
-expand(const char *text, uint32 member, const char *name, const char *const *arguments)
+expand(const char *text, uint32 member, const char *const *arguments)
 {
 	StringInfoData result;
 
@@ -159,7 +147,7 @@ expand(const char *text, uint32 member, const char *name, const char *const *arg
 		}
 		text++;
 		value = *text == 'D' ? pgraft_ha_data_argument() : *text == 'M' ? NUMBER(member) :
-			*text == 'N' ? name : arguments[*text - '1'];
+			*text == 'N' ? pgraft_member_name(member) : arguments[*text - '1'];
 		appendStringInfoString(&result, value != NULL ? value : "");
 	}
 	return result.data;
@@ -170,6 +158,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 {
 	switch (rule->unit)
 	{
+		case PGRAFT_UNIT_MEMBER:
+			return pgraft_member_name((uint32) value);
 		case PGRAFT_UNIT_PERCENT:
 			return psprintf(INT64_FORMAT " %%", value);
 		case PGRAFT_UNIT_MB:

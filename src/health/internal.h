@@ -102,9 +102,6 @@ extern const HealthRules pgraft_reported_rules;
 /* Returns whether a member answers this server. */
 extern bool pgraft_health_answers(const HealthContext *context, uint32 member);
 
-/* Returns the name of a member, or its default name if the member is unknown. */
-extern const char *pgraft_health_name(const HealthContext *context, uint32 member);
-
 /* Returns 'database "NAME"', or without a catalog words with its OID. */
 extern const char *pgraft_health_database(Oid database);
 

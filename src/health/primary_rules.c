@@ -71,17 +71,17 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_ROLLED_BACK, .check = "rollback", .severity = PGRAFT_CRITICAL,
 		.meaning = "A member was rolled back to a snapshot.  It takes no part in elections until it has caught up.",
-		.detail = "Member $M was rolled back to a snapshot, and has not caught up.",
+		.detail = "$N was rolled back to a snapshot, and has not caught up.",
 		.hint = "Start the missing members, and it catches up by itself.  Only if those are lost or rolled back too, "
-		"run \"pgraftctl accept\" on member $M.  That can lose transactions.",
+		"run \"pgraftctl accept\" on $N.  That can lose transactions.",
 	},
 	{.code = PGRAFT_CODE_HISTORIES_DIFFER, .check = "rollback", .severity = PGRAFT_CRITICAL,
 		.meaning = "A majority was rolled back and has continued, so members have different histories.  "
 		"Each side keeps its data, and may have transactions that the other lacks.",
-		.detail = "Members $1 and $2 have different histories, because a majority was rolled back and has continued.",
-		.hint = "Save what you need from both sides; if member $M refuses queries, stop and start its server.  "
-		"To keep the history of member $M, stop all other "
-		"members, run \"pgraftctl recover\" there, and let them join again.  To keep the other one, stop member $M, "
+		.detail = "$1 and $2 have different histories, because a majority was rolled back and has continued.",
+		.hint = "Save what you need from both sides; if $N refuses queries, stop and start its server.  "
+		"To keep the history of $N, stop all other "
+		"members, run \"pgraftctl recover\" there, and let them join again.  To keep the other one, stop $N, "
 		"move its directories aside, and let it join again.",
 	},
 	{.code = PGRAFT_CODE_LEADER_AWAITED, .check = "leader", .severity = PGRAFT_WARNING,
@@ -96,7 +96,7 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_LEADER_SILENT, .check = "leader", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server has not heard from a majority for two election timeouts.",
-		.detail = "Member $M was the leader, but this member has not heard from a majority recently.",
+		.detail = "$N was the leader, but this member has not heard from a majority recently.",
 		.hint = "A majority of the voters must be running and must reach each other.",
 	},
 	{.code = PGRAFT_CODE_LEADER_LOST, .check = "leader", .severity = PGRAFT_CRITICAL,
@@ -117,7 +117,7 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_PRIMARY_HANDS_OVER, .check = "primary", .severity = PGRAFT_WARNING,
 		.meaning = "A switchover is in progress.",
-		.detail = "Member $M is the primary of epoch $1, and is handing over.",
+		.detail = "$N is the primary of epoch $1, and is handing over.",
 		.advice = "Wait for the end of the switchover.",
 	},
 	{.code = PGRAFT_CODE_RESTORE_ORDERED, .check = "primary", .severity = PGRAFT_CRITICAL,
@@ -179,12 +179,12 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_PRIMARY_FENCED, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "This server is the primary, but does not accept writes.",
-		.detail = "Member $M is the primary of epoch $1, but does not accept writes.",
+		.detail = "$N is the primary of epoch $1, but does not accept writes.",
 		.hint = "This server must reach a majority of the voters.",
 	},
 	{.code = PGRAFT_CODE_PRIMARY_SILENT, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer this server.",
-		.detail = "Member $M is the primary of epoch $1, but does not answer this server.",
+		.detail = "$N is the primary of epoch $1, but does not answer this server.",
 		.hint = "If a majority has also lost contact with the primary, another member replaces it.",
 		.advice = "If a majority has also lost contact with the primary, another member replaces it.  That "
 		"member must be eligible, and known to have every commit.  If the hint says that there is none, "
@@ -192,7 +192,7 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_PRIMARY_SILENT_PAUSED, .check = "primary", .severity = PGRAFT_CRITICAL,
 		.meaning = "The primary does not answer, and the cluster is paused.",
-		.detail = "Member $M is the primary of epoch $1, but does not answer this server.",
+		.detail = "$N is the primary of epoch $1, but does not answer this server.",
 		.hint = "The cluster is paused.  Start the primary, or check the firewall for its \"pgraft.port\".  If it is lost, "
 		"promote another member with "
 		"\"pgraftctl failover\".",

@@ -57,10 +57,10 @@ static const PgraftHealthRule rules[] = {
 		.hint = "Run \"pgraftctl config set full_page_writes=on\".",
 	},
 	{.code = PGRAFT_CODE_UNREACHED, .check = "member progress", .severity = PGRAFT_WARNING,
-		.unit = PGRAFT_UNIT_COUNT,
+		.unit = PGRAFT_UNIT_MEMBER,
 		.meaning = "A member cannot reach the PostgreSQL port of another one.",
-		.detail = "cannot reach the PostgreSQL port of member $1",
-		.hint = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of member $1.",
+		.detail = "cannot reach the PostgreSQL port of $1",
+		.hint = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of $1.",
 		.advice = "Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of the member "
 		"that cannot be reached.",
 	},
@@ -77,7 +77,7 @@ static const PgraftHealthRule rules[] = {
 		.unit = PGRAFT_UNIT_LOGINS,
 		.meaning = "A member's \"pg_hba.conf\" or its setting \"ssl\" would refuse the next login of a member or a proxy.",
 		.detail = "would refuse the next login of $1, because of its \"pg_hba.conf\" or TLS settings",
-		.hint = "\"pgraftctl status\" on member $M names the login, and the command that admits it.",
+		.hint = "\"pgraftctl status\" on $N names the login, and the command that admits it.",
 		.advice = "Follow the hint on that member.  Its \"pgraftctl hba add\" adds a shared rule, which pgraft restores "
 		"whenever a tool replaces the file.  An invalid line, or an earlier one that rejects the login, must be corrected.",
 	},
@@ -86,7 +86,7 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "A member cannot start a session in a database, lacks the locale of a collation that is in use there, "
 		"or sorts differently than the server that built its indexes.",
 		.detail = "cannot safely use $1",
-		.hint = "\"pgraftctl status\" on member $M names the cause.  If a locale or a library is missing, install it there, "
+		.hint = "\"pgraftctl status\" on $N names the cause.  If a locale or a library is missing, install it there, "
 		"and run \"pgraftctl restart $M\".  If files are missing or damaged, run \"pgraftctl reinit $M\".  "
 		"If it sorts differently, give it the primary's operating system, or follow the hint on that member.",
 	},
@@ -94,7 +94,7 @@ static const PgraftHealthRule rules[] = {
 		.unit = PGRAFT_UNIT_DATABASES,
 		.meaning = "A member lacks the library of an installed extension.",
 		.detail = "lacks the library of an extension in $1",
-		.hint = "\"pgraftctl status\" on member $M names the extension.  Install its package there, in the same version "
+		.hint = "\"pgraftctl status\" on $N names the extension.  Install its package there, in the same version "
 		"on all members.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
 	},
 	{.code = PGRAFT_CODE_ARCHIVER_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,
@@ -102,28 +102,28 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "A member could not archive WAL as the primary: a setting, program, library, directory or the backup "
 		"repository is missing or unusable.",
 		.detail = "could not archive WAL as the primary, because $1",
-		.hint = "Set up archiving on member $M as on the other members.  \"pgraftctl status\" there names a file that it "
+		.hint = "Set up archiving on $N as on the other members.  \"pgraftctl status\" there names a file that it "
 		"cannot use.",
 	},
 	{.code = PGRAFT_CODE_HBA, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot apply the shared rules of \"pg_hba.conf\".",
 		.detail = "cannot apply the shared rules of \"pg_hba.conf\", so other rules are in effect there",
-		.hint = "\"pgraftctl check\" and the server log of member $M show the cause.  "
+		.hint = "\"pgraftctl check\" and the server log of $N show the cause.  "
 		"Fix it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = PGRAFT_CODE_CONFIG, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member other than this server has a configuration error that blocks reloads.",
 		.detail = "has an error in its configuration files, so PostgreSQL ignores every reload there",
-		.hint = "\"pgraftctl status\" on member $M shows the line.  "
+		.hint = "\"pgraftctl status\" on $N shows the line.  "
 		"Correct it, and run \"SELECT pg_reload_conf()\" there.",
 	},
 	{.code = PGRAFT_CODE_INCLUDES, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member other than this server has lost an include line of pgraft, or its \"pgraft.conf\".",
 		.detail = "has lost \"pgraft.conf\" or an include line of \"postgresql.conf\", and must keep running until that is restored",
-		.hint = "\"pgraftctl status\" on member $M shows the command that restores it.",
+		.hint = "\"pgraftctl status\" on $N shows the command that restores it.",
 	},
 	{.code = PGRAFT_CODE_UNREADABLE, .check = "configuration files", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
@@ -131,13 +131,13 @@ static const PgraftHealthRule rules[] = {
 		"cannot be the source of a repair.",
 		.detail = "has no permission to read a file in its data directory, or one with too long a path, so no member "
 		"can be cloned from it",
-		.hint = "\"pgraftctl status\" on member $M names the files.  Move them out of the data directory.",
+		.hint = "\"pgraftctl status\" on $N names the files.  Move them out of the data directory.",
 	},
 	{.code = PGRAFT_CODE_WAL_SENDERS, .check = "WAL senders", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
 		.meaning = "Other clients leave fewer WAL senders than the members and one new copy need.",
 		.detail = "has given $1 WAL senders to clients that are not members, so almost none are left",
-		.hint = "\"SELECT pid, application_name, client_addr FROM pg_stat_replication\" on member $M shows "
+		.hint = "\"SELECT pid, application_name, client_addr FROM pg_stat_replication\" on $N shows "
 		"the clients.  Stop some, or raise \"max_wal_senders\" with \"pgraftctl config set\".",
 	},
 	{.code = PGRAFT_CODE_RIVAL, .check = "cluster identity", .severity = PGRAFT_WARNING,
@@ -148,9 +148,9 @@ static const PgraftHealthRule rules[] = {
 		"they have, empty their directories, and join them again.",
 	},
 	{.code = PGRAFT_CODE_TWIN, .check = "cluster identity", .severity = PGRAFT_WARNING,
-		.unit = PGRAFT_UNIT_COUNT,
+		.unit = PGRAFT_UNIT_MEMBER,
 		.meaning = "A duplicate member: a second server is running with a member's identity.",
-		.detail = "has refused a second server that runs as member $1",
+		.detail = "has refused a second server that runs as $1",
 		.hint = "The second server is a copy of that member's machine or disk, and does not take part in the "
 		"cluster.  Stop it.  The server log of the member that refused it has its address.",
 	},
@@ -168,7 +168,7 @@ static const PgraftHealthRule rules[] = {
 		.unit = PGRAFT_UNIT_COUNT, .persists = true,
 		.meaning = "The archive has refused a member's WAL files, and is not known to have them.",
 		.detail = "keeps copies of WAL files ($1) that the archive has refused, and may lack",
-		.hint = "Run \"pgraftctl archive retry\" with the data directory of member $M.  It archives the files, "
+		.hint = "Run \"pgraftctl archive retry\" with the data directory of $N.  It archives the files, "
 		"or says why it cannot.  Until then, older backups may not be recoverable beyond these files.",
 		.advice = "Run \"pgraftctl archive retry -D DATADIR\" on that member's machine.  It archives the "
 		"files, or says why it cannot.  Until then, older backups may not be recoverable beyond these files.",
@@ -221,7 +221,7 @@ static const PgraftHealthRule rules[] = {
 		.unit = PGRAFT_UNIT_DATABASE, .persists = true,
 		.meaning = "A member has read a page with a wrong checksum, or prewarming has met an invalid page.",
 		.detail = "has damaged data: a page $1 has failed its checksum or is invalid",
-		.hint = "The server log of member $M names the file.  Check that disk.  If the member is the primary, run "
+		.hint = "The server log of $N names the file.  Check that disk.  If the member is the primary, run "
 		"\"pgraftctl switchover\" first.  \"pgraftctl reinit $M\" then replaces its data.  After any other repair, "
 		"run \"SELECT pg_stat_reset()\" in that database on that member.  For a page outside any database, stop "
 		"the server in immediate mode instead, and remove the file \"checksum_failed\" in its consensus directory.",
@@ -348,14 +348,14 @@ static const PgraftHealthRule rules[] = {
 		"No repair replaces its data.",
 		.detail = "has acknowledged commits that the primary lacks, and keeps its data until you decide",
 		.hint = "To go back to that data, run \"pgraftctl failover $M --allow-data-loss\", which discards the primary's "
-		"later commits.  To discard that data instead, run \"pgraftctl rejoin --allow-data-loss\" on member $M.  "
+		"later commits.  To discard that data instead, run \"pgraftctl rejoin --allow-data-loss\" on $N.  "
 		"Both keep a copy of what they discard.",
 	},
 	{.code = PGRAFT_CODE_POSITION_UNWRITABLE, .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member cannot write the file \"position\" in its consensus directory.  As a standby it confirms no commits.",
 		.detail = "cannot write the file \"position\" in its consensus directory, and as a standby confirms no commits",
-		.hint = "The server log of member $M has the error.  Check the owner of that file, and the disk.",
+		.hint = "The server log of $N has the error.  Check the owner of that file, and the disk.",
 	},
 	{.code = PGRAFT_CODE_RESTORING, .check = "replay", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,
@@ -367,7 +367,7 @@ static const PgraftHealthRule rules[] = {
 		.unit = PGRAFT_UNIT_NONE,
 		.meaning = "A member was restored to a point in time, and no restore is ordered.  It keeps that data, and does not count for a failover.",
 		.detail = "was restored to a point in time, and keeps that data until an operator decides",
-		.hint = "On member $M, with its -D or --cluster, \"pgraftctl stop\" and \"pgraftctl rejoin --force\" discard that "
+		.hint = "On $N, with its -D or --cluster, \"pgraftctl stop\" and \"pgraftctl rejoin --force\" discard that "
 		"data.  \"pgraftctl restore\" there lets all members continue with it, and discards what is newer.",
 	},
 	{.code = PGRAFT_CODE_NO_PROBE_SLOT, .check = "member progress", .severity = PGRAFT_WARNING,

@@ -28,6 +28,7 @@
 
 static const char *read_proof(PgraftHealth *health);
 static bool find_skips(HealthContext *context, uint32 member, const char *proof);
+static const char *name_place(const char *record);
 
 void
 pgraft_check_restore_test(HealthContext *context)
@@ -39,7 +40,7 @@ pgraft_check_restore_test(HealthContext *context)
 	bool		has_skipped;
 
 	if (sscanf(pgraft_health_stored(PGRAFT_TEST_FAILED_KEY), WORDS, failure) == 1)
-		FIND(context, PGRAFT_CODE_RESTORE_TEST_FAILED, 0, failure, proof);
+		FIND(context, PGRAFT_CODE_RESTORE_TEST_FAILED, 0, name_place(failure), proof);
 	has_skipped = find_skips(context, 0, proof);
 	for (int i = 0; i < context->members.n_members && !has_skipped; i++)
 		has_skipped = find_skips(context, context->members.members[i].member.id, proof);
@@ -50,6 +51,18 @@ pgraft_check_restore_test(HealthContext *context)
 		FIND(context, PGRAFT_CODE_RESTORE_TEST_OVERDUE, 0, NUMBER(days), proof);
 	if (days > 0 || context->health->proven_at > 0)
 		context->fine = proof;
+}
+
+/* Returns a record with the member's name in place of the id at its beginning. */
+static const char *
+name_place(const char *record)
+{
+	uint32		id;
+	int			length;
+
+	if (sscanf(record, "on member %9u%n", &id, &length) != 1)
+		return record;
+	return psprintf("on %s%s", pgraft_member_name(id), record + length);
 }
 
 /* Stores the time and the duration of the last proof, and returns a sentence about it. */
@@ -83,6 +96,6 @@ find_skips(HealthContext *context, uint32 member, const char *proof)
 
 	if (sscanf(record, "%9d " WORDS, &count, reason) != 2 || count < SKIPS_FOR_WARNING)
 		return false;
-	FIND(context, PGRAFT_CODE_RESTORE_TEST_SKIPPED, 0, NUMBER(count), reason, proof);
+	FIND(context, PGRAFT_CODE_RESTORE_TEST_SKIPPED, 0, NUMBER(count), name_place(reason), proof);
 	return true;
 }

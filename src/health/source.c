@@ -29,8 +29,8 @@ void
 pgraft_check_relay(HealthContext *context)
 {
 	if (context->primary_works)
-		context->fine = psprintf("This is a standby cluster, and has no primary.  Member %u is its relay.",
-								 context->document.relay);
+		context->fine = psprintf("This is a standby cluster, and has no primary.  %s is its relay.",
+								 pgraft_member_name(context->document.relay));
 	else if (context->majority == PGRAFT_MAJORITY_AWAITED)
 		FIND(context, PGRAFT_CODE_PRIMARY_AWAITED, 0, NULL);
 	else

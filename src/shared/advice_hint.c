@@ -79,7 +79,8 @@ word_advice(const PgraftStatus *status, const char *condition)
 		pgraft_ha_read_document(document);
 	member = pgraft_ha_known_member(document, advice->member);
 	if (member == NULL)
-		hint = psprintf("%sfollow the advice of \"pgraftctl status\" on member %u.", condition, advice->member);
+		hint = psprintf("%sfollow the advice of \"pgraftctl status\" on %s.", condition,
+						pgraft_member_name(advice->member));
 	else
 		hint = psprintf("%s%s.  %s", condition, describe_command(status, member), describe_loss(advice));
 	pfree(document);
@@ -89,14 +90,16 @@ word_advice(const PgraftStatus *status, const char *condition)
 char *
 pgraft_describe_promotion(const PgraftAdvice *advice, uint32 chosen)
 {
+	const char *name = pgraft_member_name(chosen);
+
 	switch (advice->promotion)
 	{
 		case PGRAFT_PROMOTION_ADVANCES:
-			return psprintf("The promotion of member %u is making progress.", chosen);
+			return psprintf("The promotion of %s is making progress.", name);
 		case PGRAFT_PROMOTION_STALLS:
-			return psprintf("The promotion of member %u has stalled, and another member will take over unless it continues.", chosen);
+			return psprintf("The promotion of %s has stalled, and another member will take over unless it continues.", name);
 		case PGRAFT_PROMOTION_BLOCKS:
-			return psprintf("The promotion of member %u has stalled, and no other member can be chosen automatically.", chosen);
+			return psprintf("The promotion of %s has stalled, and no other member can be chosen automatically.", name);
 		default:
 			return NULL;
 	}
@@ -107,10 +110,10 @@ pgraft_promotion_hint(const PgraftAdvice *advice, uint32 chosen)
 {
 	if (advice->promotion != PGRAFT_PROMOTION_BLOCKS)
 		return NULL;
-	return psprintf("The log of member %u says what its promotion waits for.  Remove that cause, or start the missing members.  "
+	return psprintf("The log of %s says what its promotion waits for.  Remove that cause, or start the missing members.  "
 					"\"pgraftctl failover %u --allow-data-loss -D %s\" makes that member begin again, unless its disk hangs.  "
 					"With the id of another running data member it ends the wait, but can lose transactions.",
-					chosen, chosen, pgraft_ha_data_argument());
+					pgraft_member_name(chosen), chosen, pgraft_ha_data_argument());
 }
 
 /* Returns the command with its purpose.  Without a majority, only a takeover works through any member. */
@@ -125,9 +128,9 @@ describe_command(const PgraftStatus *status, const PgraftHaMember *member)
 						member->site, connection, pgraft_shell_word(member->site));
 	if (is_remote)
 		connection = psprintf("-h %s -p %u", pgraft_shell_word(member->host), member->port);
-	return psprintf("%s member %u: \"pgraftctl failover %u --allow-data-loss %s\"%s",
+	return psprintf("%s %s: \"pgraftctl failover %u --allow-data-loss %s\"%s",
 					status->advice.kind == PGRAFT_ADVICE_FORCE ? "promote" : "recover the cluster from",
-					member->id, member->id, connection,
+					pgraft_member_name(member->id), member->id, connection,
 					is_remote ? ", with an administrator's password, or on its machine with -D in place of -h and -p" : "");
 }
 
@@ -137,7 +140,7 @@ describe_loss(const PgraftAdvice *advice)
 {
 	TimestampTz moment = advice->last_commit - advice->last_commit % USECS_PER_SEC;
 
-	return psprintf("Member %u %s, and its last replayed commit is from %s.", advice->member,
+	return psprintf("%s %s, and its last replayed commit is from %s.", pgraft_member_name(advice->member),
 					advice->missing_bytes == 0 ? "may lack an unknown amount of WAL" :
 					psprintf("lacks at least %llu bytes of WAL", (unsigned long long) advice->missing_bytes),
 					moment <= 0 ? "an unknown time" : timestamptz_to_str(moment));

@@ -268,6 +268,22 @@ pgraft_read_members(PgraftMembers *members)
 	}
 }
 
+char *
+pgraft_member_name(uint32 id)
+{
+	PgraftMembers *members = palloc(sizeof(PgraftMembers));
+	char	   *name = NULL;
+
+	pgraft_read_members(members);
+	for (int i = 0; i < members->n_members; i++)
+		if (members->members[i].member.id == id)
+			name = pstrdup(members->members[i].member.name);
+	pfree(members);
+	if (name == NULL && id != 0 && id == (uint32) pgraft_node_id)
+		pgraft_own_name(name = palloc(RAFT_NAME_SIZE));
+	return name != NULL ? name : psprintf("member %u", id);
+}
+
 raft_time
 pgraft_monotonic_ms(void)
 {

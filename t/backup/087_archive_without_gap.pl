@@ -45,7 +45,7 @@ sub not_set_up
 	{
 		$cluster->node($id)->append_conf('postgresql.conf', "archive_command = ''\n");
 		$cluster->node($id)->reload;
-		$cluster->wait_until("member $id has no archive", sub { $shown->($old) =~ /^warning: .*ember $id does not archive WAL as the primary/ });
+		$cluster->wait_until("member $id has no archive", sub { $shown->($old) =~ /^warning: .*node$id does not archive WAL as the primary/ });
 	}
 
 	# the next primary learns of this segment only by the switchover
@@ -54,7 +54,7 @@ sub not_set_up
 		sub { ($cluster->ask($old, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") // '') eq '0' });
 	$cluster->query($others[0], 'SET pgraft.allow_unfit = on; SELECT pgraft_switchover()');
 	my $new = $cluster->wait_primary(not => $old);
-	$cluster->wait_until('the new primary has none', sub { $shown->($old) =~ /ember $new does not archive WAL as the primary/ });
+	$cluster->wait_until('the new primary has none', sub { $shown->($old) =~ /node$new does not archive WAL as the primary/ });
 	for my $id (@others)
 	{
 		my $conf = $cluster->node($id)->data_dir . '/postgresql.conf';
@@ -128,7 +128,7 @@ sub is_complete
 	# the row can also name a former primary, for the copies that it keeps
 	$cluster->wait_until('a standby shows that archiving fails',
 		sub { ($cluster->ask($standby, "SELECT detail FROM pgraft_health WHERE check_name = 'archive' AND status = 'warning'") // '')
-			=~ /[Mm]ember $old cannot archive/ });
+			=~ /node$old cannot archive/ });
 	$cluster->query($_, 'CHECKPOINT') for grep { $_ != $old } $cluster->ids;
 	$cluster->kill_all($old);
 	unlink("$directory/broken");

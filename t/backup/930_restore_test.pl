@@ -49,7 +49,7 @@ for my $fault (@faults)
 	$cluster->query(1, q{SELECT pgraft_kv_delete('pgraft/backup/test/failed')});
 	my $remove = $cause->();
 	like(restore_test(2), qr/^1 .*the restore test has failed/s, "$name: the test fails");
-	like(test_health(1), qr/^restore_test_failed .*on member 2: .*$finding.*The last proof is from/, "$name: health says so");
+	like(test_health(1), qr/^restore_test_failed .*on node2: .*$finding.*The last proof is from/, "$name: health says so");
 	ok(!-e "$data{2}.restore-test", "$name: nothing is left");
 	$remove->();
 }

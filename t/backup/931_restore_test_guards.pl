@@ -104,7 +104,7 @@ sub full_disk
 	ok(is_gone($pid) && !-e $usual, 'its server and its files are gone');
 	like(restore_test(2), qr/^3 .*0 MB of free space/s, 'without room, it does not begin');
 	like($cluster->query(1, q{SELECT detail FROM pgraft_health_findings() WHERE code = 'restore_test_skipped'}),
-		qr/^2 restore tests .* on member 2, because the disk had 0 MB/, 'health names the cause');
+		qr/^2 restore tests .* on node2, because the disk had 0 MB/, 'health names the cause');
 	return;
 }
 

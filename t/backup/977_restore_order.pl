@@ -104,7 +104,7 @@ sub keeps_both
 	unlink($gate);
 	$cluster->wait_until('the recovery has ended', sub { !-e "$data{3}/recovery.signal" && -e "$data{3}/standby.signal" });
 	like($cluster->wait_until('health names the restored member', sub { hint_of('restored') }),
-		qr/On member 3, .*"pgraftctl rejoin --force".*"pgraftctl restore"/, "$name: health names both ways on");
+		qr/On node3, .*"pgraftctl rejoin --force".*"pgraftctl restore"/, "$name: health names both ways on");
 	$cluster->eventually_is(3, $ROWS, '1', "$name: the member keeps the restored data");
 	like((run_command([ qw(psql -X -c IDENTIFY_SYSTEM -d), $cluster->connection(3) . " replication=true options='-c pgraft.standby=1:any'" ]))[1],
 		qr/no member can stream from it/, "$name: no standby gets its history files");

@@ -193,7 +193,7 @@ sub passwords
 
 	like($errors, qr/A password does not belong here.*\.pgpass/s, 'a password in the setting is refused');
 	unlike($errors, qr/secret/, 'the refusal does not show the password');
-	wait_health('warning', qr/Member 1 is not allowed to pause 1 of the poolers.*member 2 .*member 3 /);
+	wait_health('warning', qr/node1 is not allowed to pause 1 of the poolers.*node2 .*node3 /);
 	like(log_of($primary), qr/pooler "127\.0\.0\.1:$port{pool}" refuses/, 'the server log names the pooler');
 	PgraftPoolers::write_password($area, PgraftPoolers::PASSWORD);
 	wait_health('ok', qr/No member/);
@@ -233,7 +233,7 @@ sub one_member_lacks_them
 	my $size = -s $cluster->node($primary)->logfile;
 
 	$cluster->query($target, $_) for "ALTER SYSTEM SET pgraft.poolers = ''", 'SELECT pg_reload_conf()';
-	wait_health('warning', qr/Member $target has no "pgraft.poolers"/);
+	wait_health('warning', qr/node$target has no "pgraft.poolers"/);
 	switch($target);
 	like(log_of($primary, $size), qr/do not pause for this switchover, because member $target/, 'poolers do not pause if the next primary does not know them');
 	$cluster->query($target, $_) for 'ALTER SYSTEM RESET pgraft.poolers', 'SELECT pg_reload_conf()';
@@ -348,7 +348,7 @@ sub encrypted_checks
 	undef $poolers;
 
 	# else "ok" below could be what the members said of the old pooler
-	wait_health('warning', qr/Member 1 gets no answer.*member 2 gets no answer.*member 3 gets no answer/);
+	wait_health('warning', qr/node1 gets no answer.*node2 gets no answer.*node3 gets no answer/);
 	$cluster->encrypt_http;
 	$poolers = start_poolers(https => 1);
 	$cluster->wait_until('the new pooler works', sub { IPC::Run::run([ 'psql', '-Xc', 'SELECT', $poolers->connection('pool') . ' connect_timeout=5' ], '>&', \my $said) });

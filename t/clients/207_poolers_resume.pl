@@ -81,7 +81,7 @@ sub wait_reached
 	my ($id) = @_;
 
 	set_poolers($id, conninfo('own'));
-	health_is(qr/^warning: Member $id reaches fewer than the 3 pooler processes[^;]*$/, "pgraft_health says that member $id lacks processes");
+	health_is(qr/^warning: node$id reaches fewer than the 3 pooler processes[^;]*$/, "pgraft_health says that member $id lacks processes");
 	set_poolers($id, conninfo('shared'));
 	health_is(qr/^ok/, 'pgraft_health is ok once the member knows all processes of the pooler');
 	return;
@@ -125,7 +125,7 @@ sub several_processes
 sub other_poolers
 {
 	set_poolers(2, conninfo('own'));
-	health_is(qr/^warning: Member 2 reaches fewer[^;]*$/, 'the primary has another pooler');
+	health_is(qr/^warning: node2 reaches fewer[^;]*$/, 'the primary has another pooler');
 	my $session = hold_switchover(2, 1);
 	is(paused(), 'd', 'a pooler that only the old primary names pauses');
 	set_poolers(2, '');
@@ -140,7 +140,7 @@ sub other_poolers
 
 sub successor_has_none
 {
-	health_is(qr/^warning: Member 2 has no "pgraft.poolers"[^;]*$/, 'health warns that one member has no poolers');
+	health_is(qr/^warning: node2 has no "pgraft.poolers"[^;]*$/, 'health warns that one member has no poolers');
 
 	my $session = hold_switchover(1, 3);
 	is(paused(), "@shared", 'the poolers pause for a switchover to a member that knows them');

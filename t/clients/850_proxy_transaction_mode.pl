@@ -156,7 +156,7 @@ sub session_state
 		is(scalar(() = slurp("$data{1}.log") =~ /role "$role" has left/g), scalar @kinds, "the log has one warning for each kind of role $role");
 	}
 	client('read', user => 'reader')->query('SELECT pg_advisory_lock(1)');
-	eventually(sub { finding(1) }, qr/ember 2 .* role "reader" \(advisory lock\)/, "the primary shows a standby's finding");
+	eventually(sub { finding(1) }, qr/node2 .* role "reader" \(advisory lock\)/, "the primary shows a standby's finding");
 	return;
 }
 

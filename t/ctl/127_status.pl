@@ -124,7 +124,7 @@ sub restart_between_questions
 	is((() = $out =~ /^\|\W+\d \| node[123] /mg), 3, 'status shows all members after a restart between its questions') or diag($out, $error);
 
 	# the restarted primary really lacks its lease for a moment
-	$out =~ s/^critical: (?:fence: This server has no lease|primary: Member $id is the primary).*\n.*\n//mg;
+	$out =~ s/^critical: (?:fence: This server has no lease|primary: node$id is the primary).*\n.*\n//mg;
 	unlike($out, qr/--allow-data-loss|pgraftctl recover|leader|majority/, 'status after a restart shows no problem that the server does not have');
 	$cluster->wait_until('the pause ends', sub { $cluster->ask($id, 'SELECT pgraft_resume()') });
 	return;

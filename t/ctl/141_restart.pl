@@ -244,7 +244,7 @@ sub maintenance
 	$cluster->wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });
 	eventually(sub { $cluster->status_of($id, '/replica', method => 'HEAD') }, 503, 'load balancers send no readers to a member in maintenance');
 	is($cluster->status_of($other, '/replica'), 200, 'load balancers still send readers to the standby that is not in maintenance');
-	$cluster->wait_until('all members show it', sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /Member $id is in maintenance/ });
+	$cluster->wait_until('all members show it', sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'maintenance'") // '') =~ /node$id is in maintenance/ });
 	refused([ 'switchover', '--yes', at($primary), $id ], 1, qr/is in maintenance/, 'switchover to a member in maintenance');
 	succeeds([ 'maintenance', at($other), $other, 'on' ], qr/is in maintenance/, 'maintenance of both standbys');
 	refused([ 'switchover', '--yes', at($primary) ], 1, qr/each standby is delayed, in maintenance/, 'switchover without a candidate');

@@ -44,7 +44,7 @@ my ($unreachable, $other) = grep { $_ != $primary } $cluster->ids;
 $cluster->node($unreachable)->append_conf('postgresql.conf', "pgraft.failover_priority = 100\n");
 $cluster->node($unreachable)->reload;
 block_port($unreachable);
-$cluster->eventually_is($primary, "SELECT status FROM pgraft_health WHERE detail ~ 'Member $unreachable .* other members cannot reach'", 'warning', 'an unreachable standby is named');
+$cluster->eventually_is($primary, "SELECT status FROM pgraft_health WHERE detail ~ 'node$unreachable .* other members cannot reach'", 'warning', 'an unreachable standby is named');
 
 # the primary is unreachable, too, and has a commit that no standby has
 set_mode('async');

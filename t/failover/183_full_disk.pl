@@ -67,7 +67,7 @@ sub wait_full
 	$cluster->wait_until("the disks of members @ids are full", sub {
 			my $detail = $cluster->query(3, "SELECT detail FROM pgraft_health WHERE check_name = 'member progress'");
 
-			return epoch(3) > 1 || join(' ', $detail =~ /Member (\d)[^.]* has no disk space/g) eq "@ids";
+			return epoch(3) > 1 || join(' ', $detail =~ /node(\d)[^.]* has no disk space/g) eq "@ids";
 		});
 	return;
 }

@@ -66,7 +66,7 @@ sub preload
 sub wait_locked_out
 {
 	my @ids = @_;
-	my $named = join('.*', map { "Member $_\\D" } @ids);
+	my $named = join('.*', map { "node$_\\D" } @ids);
 
 	$observer->say("DO 'BEGIN WHILE NOT EXISTS (SELECT FROM pgraft_health WHERE code = ''no_sessions'' AND detail ~ ''$named'') "
 		  . "LOOP PERFORM pg_sleep(0.1); END LOOP; END'");

@@ -89,7 +89,7 @@ sub restart_with
 sub await_finding
 {
 	my ($text, $ends) = @_;
-	my $question = "SELECT detail ~ 'Member 2[^.]* $text' FROM pgraft_health WHERE check_name = 'member progress'";
+	my $question = "SELECT detail ~ 'node2[^.]* $text' FROM pgraft_health WHERE check_name = 'member progress'";
 
 	return eval { $cluster->wait_until("health changes: $text", sub { ($cluster->ask(1, $question) // '') eq ($ends ? 'f' : 't') }) };
 }

@@ -82,7 +82,7 @@ sub is_replaced
 
 	is($cluster->node($hung)->safe_psql('postgres', "SELECT own_role, now() > own_role_since + interval '990 ms' FROM pg_stat_pgraft_ha"),
 		'promoting|t', 'a login waits for the first second of a promotion, and is then admitted');
-	eventually(sub { finding($other) }, qr/promotion of member $hung has stalled, and another member will take over/,
+	eventually(sub { finding($other) }, qr/promotion of node$hung has stalled, and another member will take over/,
 		'health says that a stalled promotion will be replaced');
 	is($cluster->wait_primary, $other, 'a member that hangs after its end-of-recovery record is replaced');
 	like($cluster->node($hung)->log_content, qr/promotion of this server makes no progress\n.*startup process \(PID \d+\)/,

@@ -265,7 +265,7 @@ sub majority_with_primary
 		$cluster->wait_until("member $id has noticed its rollback", sub { -e "$data{$id}.pgraft/rolled_back" });
 	}
 	succeeds([ 'accept', '--yes', '-D', $data{$standby} ], qr/Accepted/, 'accept on the standby');
-	$cluster->eventually_is($intact, "SELECT hint ~ '^All members answer.*promote member $intact' FROM pgraft_health WHERE code = 'reports_missing'",
+	$cluster->eventually_is($intact, "SELECT hint ~ '^All members answer.*promote node$intact' FROM pgraft_health WHERE code = 'reports_missing'",
 		't', 'the hint asks for no member to be started or switched off');
 	succeeds([ 'failover', $intact, '--allow-data-loss', '--yes', '-d', $cluster->connection($intact) ], qr/primary/, 'the failover of that hint');
 	is(has_row($cluster->wait_stable(repair => 1), 'intact'), 1, 'it loses nothing');
@@ -283,7 +283,7 @@ sub majority_continues
 	$cluster->start($old);
 	$cluster->eventually_is($_, finding('histories_differ'), 'critical', "member $_ reports the conflict") for 1 .. 3;
 	like($cluster->query($_, "SELECT hint FROM pgraft_health WHERE code = 'histories_differ'"),
-		qr/history of member $old,/, "the hint of member $_ names the same member") for $old, $new;
+		qr/history of node$old,/, "the hint of member $_ names the same member") for $old, $new;
 	$cluster->wait_until('both have saved the conflict', sub { saved_record($old, $new)->{flags} && saved_record($new, $old)->{flags} });
 	refused([ 'rejoin', $_, '--yes', '-D', $data{$old} ], 1, qr/another history than the primary/, "rejoin $_ of that member")
 	  for '--force', '--allow-data-loss';

@@ -66,7 +66,7 @@ sub settings
 
 	$cluster->wait_until("\"settings\" is $status on server $id", sub {
 		$row = $cluster->ask($id, "SELECT concat_ws(': ', status, detail, hint) FROM pgraft_health WHERE check_name = 'settings'") // '';
-		return $row =~ /^$status/ && ($status eq 'ok' || $row =~ /member $standby .*member $other /);
+		return $row =~ /^$status/ && ($status eq 'ok' || $row =~ /node$standby .*node$other /);
 	});
 	note($row);
 	return $row;
@@ -87,7 +87,7 @@ sub room_for_clients
 
 		for my $lesser ($standby, $other)
 		{
-			like($row, qr/On member $lesser max_connections is 100, but on the primary it is 120/, "server $id reports the lower setting of member $lesser");
+			like($row, qr/On node$lesser max_connections is 100, but on the primary it is 120/, "server $id reports the lower setting of member $lesser");
 		}
 		like($row, qr/"pgraftctl config set max_connections=120"/, "server $id advises one value for all members");
 	}

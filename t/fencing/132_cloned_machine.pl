@@ -70,7 +70,7 @@ sub copy_is_told
 	{
 		$cluster->wait_until("pgraft_health of server $id names it", sub {
 			($cluster->ask($id, "SELECT status || detail FROM pgraft_health WHERE check_name = 'cluster identity'") // '')
-				=~ /^warning.* has refused a second server that runs as member $standby/ });
+				=~ /^warning.* has refused a second server that runs as node$standby/ });
 	}
 	$cluster->wait_until('the log of who refused it says so',
 		sub { grep { slurp_file($cluster->node($_)->logfile) =~ /another server answers at the address of member $standby/ } $primary, $other });

@@ -55,7 +55,7 @@ sub directory_missing
 	}
 	ok(-d "$data{$free}/deep/fast", 'a standby makes the directory of a new tablespace');
 	$cluster->wait_ok('a standby without the directory keeps the tablespace in its data directory', sub {
-		($cluster->ask($primary, "SELECT detail FROM pgraft_health WHERE check_name = 'disk space'") // '') =~ /^Member $locked keeps new tablespaces \(1\)/ });
+		($cluster->ask($primary, "SELECT detail FROM pgraft_health WHERE check_name = 'disk space'") // '') =~ /^node$locked keeps new tablespaces \(1\)/ });
 	$cluster->kill9($locked);
 	$cluster->start_node($locked);
 	$cluster->wait_until('the standby has the table after a crash', sub { ($cluster->ask($locked, 'SELECT n FROM there') || 0) == 1 });

@@ -84,7 +84,7 @@ sub no_login
 	$conf->append_conf('postgresql.conf', "primary_conninfo = 'user=nobody_of_that_name'\n");
 	$conf->reload;
 	health($standby, 'own server', 'warning', qr/receives no WAL/);
-	health($standby, 'primary', 'ok', qr/^Member $primary is the primary/);
+	health($standby, 'primary', 'ok', qr/^node$primary is the primary/);
 	health($primary, 'members', 'warning', qr/^1 of 2 standbys stream from the primary; missing: node$standby \(not streaming\)/);
 	$conf->append_conf('postgresql.conf', "primary_conninfo = 'application_name=node$standby'\n");
 	$conf->reload;

@@ -57,7 +57,7 @@ sub unreadable_files
 	chmod(0, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
 	$cluster->query($standby, 'SELECT pg_reload_conf()');
 	health($standby, 'configuration files', 'warning', qr/no permission to read .*"\Q$_\E"/) for @files, $too_long;
-	health($primary, 'configuration files', 'warning', qr/Member $standby .* no permission to read a file/);
+	health($primary, 'configuration files', 'warning', qr/node$standby .* no permission to read a file/);
 	unlink("$data/$too_long") or die "could not unlink: $!";
 	chmod(0600, map { "$data/$_" } @files) == @files or die "could not chmod: $!";
 	$cluster->query($standby, 'SELECT pg_reload_conf()');
@@ -79,8 +79,8 @@ sub what_runs_out
 	$cluster->wait_streaming($standby);
 	$cluster->query($standby, "SELECT pg_create_physical_replication_slot('forgotten', true)");
 	$cluster->query($primary, "SELECT pg_switch_wal() FROM pg_logical_emit_message(true, 'fill', 'x')") for 1 .. 3;
-	health($other, 'certificates', 'critical', qr/^Member $standby has a server certificate .* that expires/);
-	health($other, 'held WAL', 'warning', qr/^Member $standby retains \d+ MB of WAL for replication slots/);
+	health($other, 'certificates', 'critical', qr/^node$standby has a server certificate .* that expires/);
+	health($other, 'held WAL', 'warning', qr/^node$standby retains \d+ MB of WAL for replication slots/);
 	$cluster->query($standby, "SELECT pg_drop_replication_slot('forgotten')");
 	$node->append_conf('postgresql.conf', "ssl = off\n");
 	return;
@@ -92,7 +92,7 @@ sub replay
 	my $conf = $cluster->node($standby);
 
 	$cluster->query($standby, 'SELECT pg_wal_replay_pause()');
-	health($other, 'replay', 'warning', qr/^Member $standby has paused replay/);
+	health($other, 'replay', 'warning', qr/^node$standby has paused replay/);
 	my $hint = $cluster->query($other, "SELECT hint FROM pgraft_health WHERE check_name = 'replay'");
 	my ($command) = $hint =~ /"(SELECT [^"]*)"/;
 	$cluster->query($standby, $command);
@@ -101,7 +101,7 @@ sub replay
 
 	$conf->append_conf('postgresql.conf', "recovery_min_apply_delay = 1min\n");
 	$conf->reload;
-	health($other, 'replay', 'warning', qr/^Member $standby replays WAL with a configured delay of 60 s/);
+	health($other, 'replay', 'warning', qr/^node$standby replays WAL with a configured delay of 60 s/);
 	$conf->append_conf('postgresql.conf', "recovery_min_apply_delay = 0\n");
 	$conf->reload;
 	health($other, 'replay', 'ok', qr/./);
@@ -111,7 +111,7 @@ sub replay
 	$reader->heard(qr/^\d+$/m, 10) or die 'no snapshot';
 	$cluster->query($primary, "INSERT INTO writes VALUES ('dead', 1); DELETE FROM writes WHERE name = 'dead'");
 	$cluster->query($primary, 'VACUUM writes');
-	health($other, 'replay', 'warning', qr/^Member $standby has not replayed anything for several seconds/);
+	health($other, 'replay', 'warning', qr/^node$standby has not replayed anything for several seconds/);
 	$reader->end;
 	health($other, 'replay', 'ok', qr/./);
 	return;
@@ -120,7 +120,7 @@ sub replay
 sub slot
 {
 	$cluster->query($primary, "SELECT pg_create_logical_replication_slot('capture', 'test_decoding')");
-	health($other, 'logical slots', 'warning', qr/^Member $primary has 1 logical/);
+	health($other, 'logical slots', 'warning', qr/^node$primary has 1 logical/);
 	$cluster->query($primary, "SELECT pg_drop_replication_slot('capture')");
 	health($other, 'logical slots', 'ok', qr/./);
 	return;
@@ -140,9 +140,9 @@ sub full_tablespace
 	$cluster->node($standby)->stop('fast');
 	$cluster->start_node($standby);
 	$cluster->wait_streaming($standby);
-	health($other, 'sort order', 'warning', qr/^Member $standby has a different version of the C library/);
+	health($other, 'sort order', 'warning', qr/^node$standby has a different version of the C library/);
 	symlink("$space", $link) or die "could not link: $!";
-	health($other, 'disk space', 'critical', qr/ember $standby has used 100 % of the disk of a tablespace/);
+	health($other, 'disk space', 'critical', qr/node$standby has used 100 % of the disk of a tablespace/);
 	unlink($link) or die "could not remove the link: $!";
 	$cluster->wait_until('the problem disappears',
 		sub { ($cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'disk space'") // 'tablespace') !~ /tablespace/ });

@@ -133,7 +133,7 @@ sub slot_and_replay
 	shows($primary, 'held WAL', 'held', 'a slot on a standby holds WAL, although the disk is large');
 	$cluster->wait_until('the estimate grows', sub { $cluster->metric($other, 'pgraft_failover_replay_seconds') >= 1 });
 	like($cluster->query($other, q{SELECT detail FROM pgraft_health WHERE check_name = 'failover time'}),
-		qr/Member $standby must first replay/, 'the estimate of a failover includes the replay of another standby');
+		qr/node$standby must first replay/, 'the estimate of a failover includes the replay of another standby');
 	$cluster->query($other, q{SELECT pg_drop_replication_slot('backup_tool')});
 	$cluster->query($standby, 'SELECT pg_wal_replay_resume()');
 	eventually(sub { $cluster->metric($other, 'pgraft_failover_replay_seconds') + 0 }, 0, 'the estimate shrinks with the lag');

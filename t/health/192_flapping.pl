@@ -22,7 +22,7 @@ my ($standby) = grep { $_ != $primary } $cluster->ids;
 my ($postmaster) = slurp_file($cluster->node($standby)->data_dir . '/postmaster.pid') =~ /^(\d+)/;
 
 kill('STOP', $postmaster) == 1 or die 'could not stop the postmaster';
-eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^warning postmaster_hangs Member $standby has/, 'a hung postmaster of a standby is a warning');
+eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^warning postmaster_hangs node$standby has/, 'a hung postmaster of a standby is a warning');
 kill('CONT', $postmaster);
 eventually(sub { $cluster->ask($primary, "$row 'member progress'") }, qr/^ok/, 'the warning about a hung postmaster ends');
 

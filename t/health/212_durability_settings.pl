@@ -41,7 +41,7 @@ sub has_metric
 sub of_members
 {
 	set($standby, 'synchronous_commit = local', 'fsync = off', 'full_page_writes = off');
-	$cluster->eventually_is($primary, "SELECT status, code, detail ~ 'Member $standby has \"synchronous_commit\"' $sync",
+	$cluster->eventually_is($primary, "SELECT status, code, detail ~ 'node$standby has \"synchronous_commit\"' $sync",
 		'warning|local_commit|t', 'the primary names the synchronous_commit of a standby');
 	$cluster->eventually_is($primary, "SELECT status, detail ~ '\"fsync\" off.*\"full_page_writes\" off' FROM pgraft_health WHERE check_name = 'settings'",
 		'warning|t', 'health names fsync and full_page_writes if they are off');

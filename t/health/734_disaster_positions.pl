@@ -121,7 +121,7 @@ sub fall_behind
 		  . " FROM generate_series(0, pg_size_bytes('260MB') / pg_size_bytes(current_setting('wal_segment_size')))");
 	for my $id (1, 2)
 	{
-		my $line = q{warning: replication lag: Member %d has not received 2\d\d MB of the primary's WAL\. \[receive_lag\]\n};
+		my $line = q{warning: replication lag: node%d has not received 2\d\d MB of the primary's WAL\. \[receive_lag\]\n};
 		my $lines = sprintf($line x 2, 2, 3);
 
 		eventually(sub { status($id) }, qr/^$lines    A failover /m, "status on server $id has a line with a code for each standby that lags");

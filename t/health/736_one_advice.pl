@@ -37,7 +37,7 @@ $cluster->start_node(2);
 my $advice = qr/Start the missing members.*Only if .* switched off, [^"]*"(pgraftctl failover 3 --allow-data-loss [^"]*)"/;
 for my $id (2, 3)
 {
-	eventually(sub { status($id) }, qr/$advice[^.]*\.  Member 3 .* of WAL, and its last replayed commit is from \d{4}-/,
+	eventually(sub { status($id) }, qr/$advice[^.]*\.  node3 .* of WAL, and its last replayed commit is from \d{4}-/,
 		"member $id advises to bring the others back first, and names the member with more data");
 	unlike(status($id), qr/pgraftctl (recover|failover [^3])/, "member $id advises nothing else");
 }

@@ -34,7 +34,7 @@ $cluster->wait_stable;
 $cluster->eventually_is($_, FINDINGS, '2 critical postgres', "member $_ shows the damage that prewarming has met") for 1, 2;
 $cluster->eventually_is(2, buffered('hot'), 299, 'prewarming loads all other pages');
 
-like((pgraftctl('switchover', through(1), 'node2'))[2], qr/warning: Member 2 has damaged data/, 'pgraftctl warns before it asks');
+like((pgraftctl('switchover', through(1), 'node2'))[2], qr/warning: node2 has damaged data/, 'pgraftctl warns before it asks');
 like((pgraftctl('switchover', through(1), '--at', '2200-01-01'))[2], qr/WARNING: +member 2 has damaged data/, 'a scheduled switchover warns of a candidate');
 succeeds([ 'switchover', through(1), '--cancel' ], qr/Cancelled/, 'cancel');
 like(switch_over(1, 2), qr/WARNING: +member 2 has damaged data/, 'a switchover to the damaged member warns');

@@ -42,7 +42,7 @@ is($cluster->query($primary, $BACKLOG), '', 'a short backlog is no finding');
 unfit_standbys();
 cmp_ok($cluster->metric($primary, $AGE), '<', 3600, 'a clock that is set forward does not add to the age');
 $cluster->wait_ok('a standby reports the backlog with its age',
-	sub { ($cluster->ask($standby, $BACKLOG) // '') =~ /ember $primary has \d+ MB .* has waited for \d{2,3} s/ }, 180);
+	sub { ($cluster->ask($standby, $BACKLOG) // '') =~ /node$primary has \d+ MB .* has waited for \d{2,3} s/ }, 180);
 backlog_is_taken_over();
 done_testing();
 
@@ -101,7 +101,7 @@ sub unfit_standbys
 		$begin->();
 		$set->();
 		$cluster->wait_ok("$name is a finding",
-			sub { $cluster->query($primary, "SELECT detail FROM pgraft_health WHERE check_name = 'fitness'") =~ /ember $standby .*$cause/ });
+			sub { $cluster->query($primary, "SELECT detail FROM pgraft_health WHERE check_name = 'fitness'") =~ /node$standby .*$cause/ });
 		like(join(' ', map { $_ // '' } $cluster->try_query($primary, "SELECT pgraft_switchover($standby)")), qr/is unfit/,
 			"$name prevents a switchover");
 		write_script($standby);

@@ -87,7 +87,7 @@ sub page
 		sub { ($page = page_of($standby))->{text} !~ /is not streaming/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets the status page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'the status page has a language and a title');
-	like($page->{text}, qr/Member $primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</,
+	like($page->{text}, qr/node$primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</,
 		'the status page names the primary and the fault tolerance');
 	like($page->{text}, qr/No problems were found\./, 'the status page of a healthy cluster reports no problems');
 	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'the status page lists the standbys');

@@ -69,10 +69,10 @@ sub settings
 
 	$cluster->query($standby, 'ALTER SYSTEM SET max_locks_per_transaction = 33');
 	$node->reload;
-	both_say('settings', "Member $standby has a setting that is pending restart", 'a pending restart');
+	both_say('settings', "node$standby has a setting that is pending restart", 'a pending restart');
 	like(problems_of($standby), qr/\brestart\b/, 'a pending restart has its metric');
 	$node->restart;
-	both_say('settings', "On member $standby max_locks_per_transaction is 33", "a value that is not the primary's");
+	both_say('settings', "On node$standby max_locks_per_transaction is 33", "a value that is not the primary's");
 	$cluster->query($standby, 'ALTER SYSTEM RESET max_locks_per_transaction');
 	$node->restart;
 	$cluster->wait_stable;
@@ -82,7 +82,7 @@ sub settings
 sub maintenance
 {
 	$cluster->query($primary, "SELECT pgraft_maintain_node($standby, true)");
-	both_say('maintenance', "Member $standby is in maintenance", 'a member in maintenance');
+	both_say('maintenance', "node$standby is in maintenance", 'a member in maintenance');
 	$cluster->query($primary, "SELECT pgraft_maintain_node($standby, false)");
 	return;
 }

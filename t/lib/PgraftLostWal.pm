@@ -89,7 +89,7 @@ sub names_loss
 	$self->wait_until("$what: server $id logs its loss",
 		sub { slurp_file($self->node($id)->logfile, $self->{before_damage}{$id}) =~ /older than the WAL that it has confirmed/ });
 	$self->wait_ok("$what: the log and health name the member and the cause",
-		sub { ($self->ask($other, "SELECT detail FROM pgraft_health WHERE code = 'lost_wal'") // '') =~ /^Member $id has less WAL than it has confirmed/ });
+		sub { ($self->ask($other, "SELECT detail FROM pgraft_health WHERE code = 'lost_wal'") // '') =~ /^node$id has less WAL than it has confirmed/ });
 	return;
 }
 

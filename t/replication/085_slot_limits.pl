@@ -161,7 +161,7 @@ sub lost_slot
 		$cluster->wait_ok("server $id gives up WAL beyond the limit", sub { $cluster->ask($id, 'CHECKPOINT'); ($cluster->ask($id, "SELECT restart_lsn IS NULL $slot") // '') eq 't' });
 	}
 	my $shown = sub { $cluster->ask($other, "SELECT detail FROM pgraft_health WHERE check_name = 'held WAL' AND status = 'warning'") // 'unknown' };
-	$cluster->wait_until('a standby shows the lost slot', sub { $shown->() =~ /ember $primary has 1 replication slots that lost their WAL/ });
+	$cluster->wait_until('a standby shows the lost slot', sub { $shown->() =~ /node$primary has 1 replication slots that lost their WAL/ });
 	$cluster->query($primary, "SELECT pg_drop_replication_slot('reports')");
 	$cluster->wait_until('the problem disappears with the slot', sub { $shown->() !~ /lost|unknown/ });
 	$cluster->start_node($away);

@@ -56,7 +56,7 @@ sub own_setting
 	has_synced(3, 'capture plain shop', 'slots are copied with and without failover = true');
 	$cluster->query(1, "ALTER SYSTEM SET pgraft.local_slots = plain; SELECT pg_reload_conf()");
 	has_synced(3, 'capture shop', 'a slot in pgraft.local_slots loses its copy');
-	eventually(sub { $cluster->ask(1, $health) }, qr/Member 1 has 1 logical replication slots that do not move/, 'health counts the local slot');
+	eventually(sub { $cluster->ask(1, $health) }, qr/node1 has 1 logical replication slots that do not move/, 'health counts the local slot');
 	$cluster->query(1, 'DROP DATABASE shop');
 	has_synced(3, 'capture', 'a copy goes with its database');
 	$cluster->kill_primary;

@@ -117,7 +117,7 @@ sub local_slot
 	like(($cluster->try_query(1, "ALTER SYSTEM SET pgraft.local_slots = 'a-b'"))[2], qr/list of slot names/, 'pgraft.local_slots takes only names of slots');
 	set_failover($cluster, 1, 'cdc', 0);
 	$cluster->eventually_is(2, "SELECT count(*) FROM pg_replication_slots WHERE slot_name !~ '^pgraft_node'", 0, 'a local slot has no copy');
-	$cluster->eventually_is(2, health(), 'warning Member 1 has 1 logical replication slots that do not move to the next primary.', 'health counts a local slot');
+	$cluster->eventually_is(2, health(), 'warning node1 has 1 logical replication slots that do not move to the next primary.', 'health counts a local slot');
 	set_failover($cluster, 1, 'cdc', 1);
 	copies_agree('a slot that is no longer local is copied again');
 	return;
@@ -179,7 +179,7 @@ sub absent_standby
 sub forgotten_slot
 {
 	$cluster->query(1, "SELECT pg_logical_emit_message(true, 'fill', repeat('x', 17000000))");
-	$cluster->eventually_is(2, health(), 'warning Member 1 has no reader for the logical slot "cdc", which retains WAL on all members.',
+	$cluster->eventually_is(2, health(), 'warning node1 has no reader for the logical slot "cdc", which retains WAL on all members.',
 		'health names a slot that nobody reads');
 	$cluster->wait_replayed;
 	$cluster->query($_, "ALTER SYSTEM SET max_slot_wal_keep_size = '8MB'; SELECT pg_reload_conf()") for 1, 2;

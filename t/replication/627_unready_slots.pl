@@ -104,7 +104,7 @@ sub fresh_clone
 	create('read');
 	$cluster->join_member(3);
 	$cluster->wait_stable;
-	health_says(qr/Member 3 has no ready copy of the logical slot "(cdc|read)"/, 'health names a slot whose WAL a clone lacks');
+	health_says(qr/node3 has no ready copy of the logical slot "(cdc|read)"/, 'health names a slot whose WAL a clone lacks');
 	catch_up('read');
 	has_ready(3, 'read', 'the copy on a clone is ready when its consumer has caught up');
 	my (undef, $warnings) = run_command([ qw(pgraftctl switchover 3 --yes -h), $cluster->node($primary)->host, '-p', $cluster->node($primary)->port ]);
@@ -183,7 +183,7 @@ sub lost_mappings
 	$cluster->wait_replayed($id);
 	$cluster->query($id, 'CHECKPOINT');
 	set_failover($cluster, $primary, 'cdc', 1);
-	health_says(qr/ember $id has no ready copy of the logical slot "cdc"/, 'a copy without its rewrite mappings is not ready');
+	health_says(qr/node$id has no ready copy of the logical slot "cdc"/, 'a copy without its rewrite mappings is not ready');
 	catch_up('cdc');
 	has_ready($id, 'cdc', 'the copy is ready when it no longer needs those mappings');
 	return;
@@ -195,7 +195,7 @@ sub too_few_slots
 
 	restart($id, 'max_replication_slots = 4');
 	create('more');
-	health_says(qr/ember $id has no ready copy of the logical slot "more"/, 'health names a slot for which a standby has no room');
+	health_says(qr/node$id has no ready copy of the logical slot "more"/, 'health names a slot for which a standby has no room');
 	restart($id, "max_replication_slots = 10\nwal_level = replica");
 	is($cluster->query($id, "SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical'"), 0, 'a standby with copies starts with a lower wal_level');
 	restart($id, 'wal_level = logical');

@@ -93,7 +93,7 @@ sub refused_forms
 	{
 		my ($what, $cause, %files) = @$form;
 
-		loads($what, qr/^warning\|tls_refused\|Member 1 has refused new certificate files, and keeps the old ones.*$cause/, %files);
+		loads($what, qr/^warning\|tls_refused\|node1 has refused new certificate files, and keeps the old ones.*$cause/, %files);
 	}
 	mount();
 	like(health(), FINE, 'the refusal ends when the files in use are back');

@@ -113,7 +113,7 @@ sub bad_renewals
 
 		install(1, %options);
 		$cluster->query(1, 'SELECT pg_reload_conf()');
-		eventually(sub { health(2) }, qr/^tls_refused\|Member 1 has refused new certificate files, and keeps the old ones \([^)]*$cause\)\.$/,
+		eventually(sub { health(2) }, qr/^tls_refused\|node1 has refused new certificate files, and keeps the old ones \([^)]*$cause\)\.$/,
 			"another member shows the refusal ($cause)");
 		$cluster->query(1, "SELECT pg_terminate_backend(pid) FROM pg_stat_replication WHERE application_name = 'node2'");
 		eventually(sub { $cluster->ask(2, "SELECT status FROM pg_stat_wal_receiver WHERE pid <> $before") }, 'streaming',
@@ -123,7 +123,7 @@ sub bad_renewals
 		'the log says that the new certificate has expired');
 
 	install(1);
-	eventually(sub { health(2) }, qr/^tls_reload\|Member 1 .* need a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
+	eventually(sub { health(2) }, qr/^tls_reload\|node1 .* need a reload \("pgraft.ssl_cert_file", "pgraft.ssl_key_file", "ssl_cert_file"\)\.$/,
 		'another member names the files that wait');
 	$cluster->query(1, 'SELECT pg_reload_conf()');
 	eventually(sub { health(2) }, qr/^\|No certificate expires/, 'a good renewal is loaded');

@@ -48,7 +48,7 @@ $cluster->eventually_is(2, "SELECT count(*) FROM pgraft_health WHERE detail ~ 'w
 $first->stop;
 succeeds([ 'stop', '-D', $data{1} ], qr//, 'stop of the relay');
 my $relay = $cluster->wait_until('there is a new relay',
-	sub { $cluster->ask(2, "SELECT max(substring(detail, 'Member ([23]) is its relay')) FROM pgraft_health") });
+	sub { $cluster->ask(2, "SELECT max(substring(detail, 'node([23]) is its relay')) FROM pgraft_health") });
 findings_are($relay, 'source', 'source_silent source_split', 'a new relay refuses the second primary while the first is down');
 is($cluster->query($relay, 'SELECT max(timeline) FROM pgraft_history'), 1, 'the cluster keeps its timeline');
 $second->safe_psql('postgres', 'CHECKPOINT');

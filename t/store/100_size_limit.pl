@@ -175,7 +175,7 @@ sub smallest_counts
 	$cluster->wait_converged;
 	is($cluster->status($small, 'worker_state'), 'running', 'the member with the smallest store keeps running');
 	like($cluster->query($large, "SELECT detail FROM pgraft_health WHERE check_name = 'key-value store'"),
-		qr/ of 8 MB\. .* member $small lacks the memory for it/, 'pgraft_health names the smallest member');
+		qr/ of 8 MB\. .* node$small lacks the memory for it/, 'pgraft_health names the smallest member');
 
 	$cluster->node($small)->stop;
 	$cluster->node($large)->restart;
