@@ -312,6 +312,7 @@ install_ha(void)
 	pgraft_ha_install_subscriber();
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();
+	pgraft_ha_install_login_answer();
 	pgraft_ha_install_sender_slots();
 	pgraft_ha_install_wal_gate();
 	pgraft_ha_install_sender_shutdown();

@@ -76,9 +76,6 @@ extern bool pgraft_hba_asks_for_password(const struct HbaLine *rule);
 /* Returns the login's address as getnameinfo() does with these flags, or "" if it has no such form. */
 extern char *pgraft_login_address(const PgraftLogin *login, int flags);
 
-/* Returns the addresses of a member's host as struct sockaddr_storage, or NIL if it has none. */
-extern List *pgraft_resolve_member_host(const char *host);
-
 /* Returns an option of primary_conninfo, or "".  The user has libpq's default. */
 extern const char *pgraft_standby_option(const char *keyword);
 
@@ -93,10 +90,10 @@ extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *
 
 /* ---- src/hba/hba_admission.c ---- */
 
-/* Adds a defect for each member and each proxy that this server would refuse.  Needs a transaction. */
+/* Adds a defect for an invalid file, and for each proxy that this server would refuse.  Needs a transaction. */
 extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file);
 
-/* Returns the hint that admits the roles of pgraftctl's members on all servers. */
+/* Returns the hint that admits the members on all servers. */
 extern char *pgraft_admit_members_hint(void);
 
 /* ---- src/hba/hba_shadow.c ---- */

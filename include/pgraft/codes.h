@@ -107,7 +107,9 @@
 	X(PGRAFT_CODE_ARCHIVE_AGE, "archive_age")	/* seconds; see
 												 * src/ha/archive_age.c */ \
 	X(PGRAFT_CODE_RESTORED, "restored") \
-	X(PGRAFT_CODE_STORE_UNARCHIVED, "store_unarchived")
+	X(PGRAFT_CODE_STORE_UNARCHIVED, "store_unarchived") \
+	X(PGRAFT_CODE_FAILED_LOGINS, "failed_logins") /* see src/document/logins.c */ \
+	X(PGRAFT_CODE_LOGIN_STAMP, "login_stamp")	/* see src/ha/logins.c */
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

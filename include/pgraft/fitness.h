@@ -4,9 +4,9 @@
  *	  Which members are fit to become the primary.
  *
  * A defect keeps a member from serving as the primary, although it works as a standby: it would refuse a
- * member's login, cannot open a database or would misread its indexes, lacks a library, or could not archive.
+ * proxy's login, cannot open a database or would misread its indexes, lacks a library, or could not archive.
  * Each kind has a code, whose value is a set of defects.  A member is unfit if it has a defect that the
- * primary lacks.
+ * primary lacks, or if another member cannot log in to it (member_logins.h).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -25,7 +25,7 @@ extern const PgraftCode pgraft_defect_codes[PGRAFT_DEFECT_KINDS];
 /* Returns the kind with this code, or -1. */
 extern int	pgraft_defect_kind(PgraftCode code);
 
-/* Returns what the first defect of a set is about: a database, a member, 0 for a proxy, or a fault. */
+/* Returns what the first defect of a set is about: a database, a fault, or 0. */
 #define pgraft_defect_subject(set) ((uint32) (set))
 
 /* Returns the epoch in the number of a check. */
@@ -46,11 +46,15 @@ extern uint64 pgraft_join_defects(uint64 first, uint64 second);
  */
 extern PgraftCode pgraft_ha_find_defect(const PgraftHaDocument *document, const PgraftHaMember *member);
 
-/* Returns whether there is such a defect. */
+/* Returns whether there is such a defect, or the member locks out another one. */
 extern bool pgraft_ha_is_unfit(const PgraftHaDocument *document, const PgraftHaMember *member);
 
-/* Returns an unfit member if that is the target, or if the target is 0 and all candidates are.  Else NULL. */
-extern const PgraftHaMember *pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target);
+/*
+ * Returns an unfit member if that is the target, or if the target is 0 and all candidates are.  Else NULL.
+ * Failed logins may be a minute old, so they count only once the switchover has had them checked again.
+ */
+extern const PgraftHaMember *pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target,
+														 bool is_checked);
 
 /*
  * Returns the number of the check that a promotion or a switchover needs from the member, or 0.  After a new

@@ -15,11 +15,18 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/fitness.h"
+#include "pgraft/member_logins.h"
 #include "port/atomics.h"
 #include "storage/spin.h"
 
 /* The type of the background worker, and its application_name. */
 #define PGRAFT_FITNESS_PROBE "pgraft fitness probe"
+
+/* Bytes that each side of a tested login sends: more than a jumbo frame, less than PostgreSQL's limit. */
+#define PGRAFT_LOGIN_PADDING 9200
+
+/* The SQLSTATE of the server's last message in such a login. */
+#define PGRAFT_LOGIN_COMPLETE MAKE_SQLSTATE('0', '0', 'R', 'F', '0')
 
 /* The bit of PgraftFitnessShared.changes for a database, or for the list of them if it is InvalidOid. */
 #define PGRAFT_CHANGE_BIT(database) (UINT64CONST(1) << (OidIsValid(database) ? 1 + (database) % 63 : 0))
@@ -32,12 +39,23 @@ typedef struct PgraftDefects
 	char		hint[512];		/* "" = that of the code */
 } PgraftDefects;
 
+/* The result of a login to another member. */
+typedef struct PgraftLoginResult
+{
+	uint32		member;			/* 0 = this entry is unused */
+	PgraftLoginCause cause;
+	bool		has_stalled;
+	char		message[200];	/* of libpq or the server; "" = none */
+} PgraftLoginResult;
+
 /* The bgw_extra of a probe. */
 typedef struct PgraftProbeOrder
 {
 	uint32		serial;
 	Oid			database;
 	Oid			listed_until;	/* without a database: list the later ones */
+	uint32		logins;			/* and log in to the members at these
+								 * positions */
 	bool		checks_sort_order;
 	bool		has_other_char; /* than the server that built the indexes */
 } PgraftProbeOrder;
@@ -48,6 +66,8 @@ typedef struct PgraftProbeResult
 	PgraftDefects defects[PGRAFT_DEFECT_KINDS];
 	uint64		misread;		/* those defects that are about the sort order */
 	uint64		profile;		/* without a database: see differences.h */
+	uint32		own_role;		/* a hash of it */
+	PgraftLoginResult logins[PGRAFT_HA_MAX_MEMBERS];
 	int			n_databases;	/* if the array is full, there may be more */
 	Oid			databases[256]; /* ascending */
 } PgraftProbeResult;
@@ -61,6 +81,15 @@ typedef struct PgraftFitnessShared
 
 /* Adds a defect.  The texts are kept if it is the first. */
 extern void pgraft_add_defect(PgraftDefects *defects, uint64 defect, const char *detail, const char *hint);
+
+/* Copies a text, and replaces what is not ASCII.  The reader's database may have another encoding. */
+extern void pgraft_copy_ascii(char *to, const char *from, size_t size);
+
+/* Reads the role with which this member logs in, and returns a hash of it (src/ha/login_probe.c). */
+extern uint32 pgraft_read_own_role(void);
+
+/* Then logs in to the members at these positions of the document, and fills one result for each. */
+extern void pgraft_try_logins(uint32 positions, PgraftLoginResult *results);
 
 /* Adds the defects that make this server misread indexes of the probe's database (src/ha/sort_order.c). */
 extern void pgraft_check_sort_order(PgraftDefects *defects, bool has_other_char);

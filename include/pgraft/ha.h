@@ -90,10 +90,15 @@ typedef struct PgraftHaLocal
 									 * failure */
 	char		unreadable[512];	/* files that block a copy; "" = none */
 	PgraftDefects defects[PGRAFT_DEFECT_KINDS];
+	PgraftLoginResult failed_login; /* the last one */
+	uint32		cut_off_from;	/* replication with this member has stopped,
+								 * and a login has not reached it; 0 = none */
+	raft_time	cut_off_since;
 } PgraftHaLocal;
 
 /* Prefix of the roles with which members log in. */
 #define PGRAFT_HA_LOGIN_PREFIX "pgraft_"
+#define PGRAFT_IS_OWN_ROLE(role) (strncmp(role, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) == 0)
 
 /* The members of pgraft_replication that can log in.  Any that do not fit are left out. */
 typedef struct PgraftLoginRoles

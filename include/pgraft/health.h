@@ -41,7 +41,6 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_TIME,			/* seconds since the Unix epoch */
 	PGRAFT_UNIT_DATABASE,		/* an OID; 0 = none in particular */
 	PGRAFT_UNIT_DATABASES,		/* a set of defects (fitness.h) of databases */
-	PGRAFT_UNIT_LOGINS,			/* the same of logins */
 	PGRAFT_UNIT_ARCHIVER,		/* the same of a PgraftArchiverFault */
 	PGRAFT_UNIT_SLOT,			/* see pgraft_hash_slot_name() */
 	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_CODE_SESSION_STATE */

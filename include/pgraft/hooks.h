@@ -658,6 +658,13 @@ extern void pgraft_ha_install_membership_cache(void);
 /* Installs the hooks that let members run pg_rewind through any database. */
 extern void pgraft_ha_install_file_access(void);
 
+/* ---- login_answer.c ---- */
+/* Installs the hook that answers the logins with which members test their paths. */
+extern void pgraft_ha_install_login_answer(void);
+
+/* Returns whether this process serves such a login. */
+extern bool pgraft_ha_is_login_test(void);
+
 /* ---- member_roles.c ---- */
 /* Installs the hooks that protect the members' roles and refuse revoked members. */
 extern void pgraft_ha_install_member_roles(void);

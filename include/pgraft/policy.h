@@ -146,6 +146,9 @@ typedef struct PgraftPolicyServer
 	raft_time	primary_heard;	/* last message to its walreceiver */
 	raft_time	wal_asked_at;	/* its walreceiver last began to connect, or
 								 * requested a keepalive */
+	raft_id		cut_off_from;	/* replication with this member has stopped,
+								 * and a login has not reached it */
+	raft_time	cut_off_since;
 	raft_time	promotion_moved_at; /* last progress of its promotion */
 	raft_time	disk_stuck_since;	/* a write has been waiting since then,
 									 * and none to that disk has completed */

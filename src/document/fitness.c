@@ -11,6 +11,7 @@
  *
  *	its first check after the promotion		primary_is_unfit
  *	an automatic failover, and it has a defect that the old primary lacks	set
+ *	an automatic failover, and a member cannot log in to it	set
  *	any other epoch, or no such defect		stays false
  *	then a switchover begins, or an epoch	cleared
  *
@@ -27,6 +28,7 @@
 
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/fitness.h"
+#include "pgraft/member_logins.h"
 #include "pgraft/task.h"
 #include "pgraft/version.h"
 
@@ -101,11 +103,12 @@ pgraft_ha_find_defect(const PgraftHaDocument *document, const PgraftHaMember *me
 bool
 pgraft_ha_is_unfit(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	return pgraft_ha_find_defect(document, member) != PGRAFT_N_CODES;
+	return pgraft_ha_find_defect(document, member) != PGRAFT_N_CODES ||
+		pgraft_ha_find_locked_out(document, member) != NULL;
 }
 
 const PgraftHaMember *
-pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target)
+pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target, bool is_checked)
 {
 	const PgraftHaMember *unfit = NULL;
 	int			i;
@@ -117,7 +120,8 @@ pgraft_ha_find_unfit_target(const PgraftHaDocument *document, uint32 target)
 		if (target != 0 ? member->id != target :
 			member->id == document->primary || member->delayed || !pgraft_ha_may_lead(document, member))
 			continue;
-		if (!pgraft_ha_is_unfit(document, member))
+		if (is_checked ? !pgraft_ha_is_unfit(document, member) :
+			pgraft_ha_find_defect(document, member) == PGRAFT_N_CODES)
 			return NULL;
 		if (unfit == NULL)
 			unfit = member;
@@ -131,7 +135,7 @@ pgraft_ha_checks_sort_order(const PgraftHaDocument *document)
 	return document->format_version >= PGRAFT_SINCE_SORT_ORDER;
 }
 
-/* The primary checks before a switchover too, because it may share a new defect of the target. */
+/* All members check before a switchover: they log in to the target, and the primary may share its defect. */
 uint64
 pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
@@ -145,6 +149,8 @@ pgraft_ha_due_check(const PgraftHaDocument *document, const PgraftHaMember *memb
 		return is_primary && PGRAFT_EPOCH_OF_CHECK(checked) != PGRAFT_EPOCH_OF_CHECK(check) ? check : 0;
 	if (document->phase != PGRAFT_HA_DRAINING || document->switchover_kind == PGRAFT_SWITCHOVER_FORCED)
 		return 0;
+	if (pgraft_ha_tests_logins(document))
+		return check;
 	if (document->switchover_target != 0)
 		return is_primary || member->id == document->switchover_target ? check : 0;
 	return pgraft_ha_may_lead(document, member) ? check : 0;
@@ -160,8 +166,9 @@ pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *pr
 		PGRAFT_EPOCH_OF_CHECK(problems->values[PGRAFT_CODE_FITNESS_CHECKED]) != PGRAFT_EPOCH_OF_CHECK(check))
 		return;
 	document->primary_is_unfit = is_automatic_failover(pgraft_ha_current_entry(document)) &&
-		find_extra_defect(document, problems, pgraft_ha_problems_of(document, document->old_primary)) !=
-		PGRAFT_N_CODES;
+		(pgraft_ha_admits_fewer(document, primary, NULL) ||
+		 find_extra_defect(document, problems, pgraft_ha_problems_of(document, document->old_primary)) !=
+		 PGRAFT_N_CODES);
 }
 
 /* Returns whether the cluster has chosen a new primary without an operator. */
@@ -191,7 +198,8 @@ pgraft_ha_may_hand_over_to(const PgraftHaDocument *document, const PgraftHaMembe
 	 * better
 	 */
 	return member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && !pgraft_ha_is_unfit(document, member) &&
-		find_extra_defect(document, &primary->problems, &member->problems) != PGRAFT_N_CODES;
+		(pgraft_ha_admits_fewer(document, primary, member) ||
+		 find_extra_defect(document, &primary->problems, &member->problems) != PGRAFT_N_CODES);
 }
 
 /* Returns whether a major upgrade can still be rolled back. */

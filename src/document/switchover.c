@@ -155,7 +155,7 @@ check_target(const PgraftHaDocument *document, uint32 target, int kind, const ch
 		*why = "no other member becomes the primary unless it is named";
 		return PGRAFT_HA_REFUSED;
 	}
-	if (kind != PGRAFT_SWITCHOVER_FORCED && pgraft_ha_find_unfit_target(document, target) != NULL)
+	if (kind != PGRAFT_SWITCHOVER_FORCED && pgraft_ha_find_unfit_target(document, target, false) != NULL)
 	{
 		*why = "the target is unfit: see the row \"fitness\" of pgraft_health";
 		return PGRAFT_HA_REFUSED;

@@ -43,6 +43,22 @@ extern void pgraft_ha_observe_primary(PgraftRoleInput *input);
 /* Performs an action of the role policy on a server that is out of recovery. */
 extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleInput *input);
 
+/* ---- logins.c ---- */
+/* Returns whether a login to another member is due.  `is_new_check` is true once for each check. */
+extern bool pgraft_ha_plan_logins(const PgraftHaDocument *document, bool is_new_check, raft_time now);
+
+/* Returns the positions in the document of the members to which a probe must log in now. */
+extern uint32 pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time now);
+
+/* Takes the result of that probe, which is NULL if it was inconclusive. */
+extern void pgraft_ha_end_logins(const PgraftProbeResult *result, raft_time now);
+
+/* Returns whether a switchover still waits for a login. */
+extern bool pgraft_ha_awaits_logins(void);
+
+/* Adds the members that this one cannot reach or log in to to a report. */
+extern void pgraft_ha_find_login_problems(const PgraftHaDocument *document, PgraftProblems *problems);
+
 /* ---- fitness.c ---- */
 /* Starts the next fitness probe if one is due.  Returns the milliseconds until it needs another turn. */
 extern long pgraft_ha_watch_fitness(const PgraftHaDocument *document);

@@ -9,7 +9,7 @@
  *	on the primary: a standby has a new defect		all subjects
  *	on a standby: the primary's databases are cured	all subjects
  *	the rules for the sort order have changed		all subjects
- *	a new member or proxy							the logins
+ *	a new proxy, or logins.c has a login due			the logins
  *	replay has changed the catalogs					the list, or that database
  *	it has a defect, or its probe was inconclusive	that subject, after some seconds
  *	nothing											the next subject, twice a minute
@@ -70,7 +70,7 @@ static uint64 own_due_check(const PgraftHaDocument *document);
 static uint64 take_changes(raft_time now);
 static void mark_due(const PgraftHaDocument *document, raft_time now);
 static bool update_sort_order(const PgraftHaDocument *document);
-static uint64 hash_logins(const PgraftHaDocument *document);
+static uint64 hash_proxies(void);
 static uint64 hash_standby_defects(const PgraftHaDocument *document);
 static bool is_left_out(const Subject *subject);
 static Subject *find_due(void);
@@ -114,7 +114,8 @@ pgraft_ha_watch_fitness(const PgraftHaDocument *document)
 		next = find_due();
 		if (next != NULL)
 			start_probe(next, now);
-		if (next == NULL || (no_slot_since != 0 && now > no_slot_since + SLOT_WAIT_MS))
+		if ((next == NULL && !pgraft_ha_awaits_logins()) ||
+			(no_slot_since != 0 && now > no_slot_since + SLOT_WAIT_MS))
 			done_check = due_check;
 		if (next == NULL && !is_complete)
 		{
@@ -169,22 +170,22 @@ static void
 mark_due(const PgraftHaDocument *document, raft_time now)
 {
 	static TimestampTz seen_reload = -1;
-	static uint64 seen_logins = 0;
+	static uint64 seen_proxies = 0;
 	static raft_time rotated_at = 0;
 	static int	rotation = 0;
 	uint64		check = own_due_check(document);
 	uint64		changes = take_changes(now);
-	uint64		logins = hash_logins(document);
+	uint64		proxies = hash_proxies();
 	uint64		defects = hash_standby_defects(document);
 	ListCell   *cell;
 
 	if (update_sort_order(document) || seen_reload != PgReloadTime || (check != 0 && check != due_check) ||
 		(defects != 0 && defects != standby_defects))
 		changes = PG_UINT64_MAX;
-	if (logins != seen_logins)
+	if (pgraft_ha_plan_logins(document, check != 0 && check != due_check, now) || proxies != seen_proxies)
 		changes |= PGRAFT_CHANGE_BIT(InvalidOid);
 	seen_reload = PgReloadTime;
-	seen_logins = logins;
+	seen_proxies = proxies;
 	standby_defects = defects;
 	due_check = check != 0 ? check : due_check;
 	if (now >= rotated_at + ROTATION_MS)
@@ -225,17 +226,14 @@ update_sort_order(const PgraftHaDocument *document)
 	return has_changed;
 }
 
-/* Returns a number that changes with the members' addresses, and with the proxies that are connected. */
+/* Returns a number that changes with the proxies that are connected. */
 static uint64
-hash_logins(const PgraftHaDocument *document)
+hash_proxies(void)
 {
 	uint64		hash = 0;
 	PgraftProxy proxy;
 	int			position = 0;
 
-	for (int i = 0; i < document->n_members; i++)
-		hash = hash_combine64(hash, document->members[i].incarnation +
-							  string_hash(document->members[i].host, PGRAFT_HA_HOST_SIZE));
 	while (pgraft_next_proxy(&position, &proxy))
 		hash = hash_combine64(hash, (uint64) proxy.pid);
 	return hash;
@@ -302,6 +300,7 @@ start_probe(Subject *subject, raft_time now)
 	/* a probe of an earlier "pgraft ha" may still answer */
 	order.serial = Max(order.serial + 1, (uint32) now);
 	order.database = subject->database;
+	order.logins = OidIsValid(order.database) ? 0 : pgraft_ha_begin_logins(&pgraft_ha_turn.document, now);
 	memset(&worker, 0, sizeof(worker));
 	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
 	worker.bgw_start_time = BgWorkerStart_ConsistentState;
@@ -318,8 +317,11 @@ start_probe(Subject *subject, raft_time now)
 		subject->is_due = false;
 		subject->recheck_at = no_slot_since = 0;
 	}
-	else if (no_slot_since == 0)
-		no_slot_since = now;
+	else
+	{
+		pgraft_ha_end_logins(NULL, now);
+		no_slot_since = no_slot_since != 0 ? no_slot_since : now;
+	}
 	MemoryContextSwitchTo(context);
 }
 
@@ -360,6 +362,8 @@ take_result(const PgraftProbeResult *result, raft_time now)
 	/* the database may have been dropped */
 	if (probed->recheck_at != 0 && OidIsValid(probed->database))
 		((Subject *) linitial(subjects))->is_due = true;
+	if (!OidIsValid(probed->database))
+		pgraft_ha_end_logins(result, now);
 	if (result == NULL)
 		return;
 	if (!OidIsValid(probed->database))

@@ -101,9 +101,11 @@ pgraft_fitness_probe_main(Datum main_arg)
 		list_databases();
 		result.profile = make_profile(hba);
 		pgraft_find_refused_logins(DEFECTS(PGRAFT_CODE_LOGINS_REFUSED), hba);
+		result.own_role = pgraft_read_own_role();
 		pgraft_check_archiver(DEFECTS(PGRAFT_CODE_ARCHIVER_UNUSABLE));
 	}
 	AbortCurrentTransaction();
+	pgraft_try_logins(order.logins, result.logins);
 	pgraft_end_probe();
 	publish();
 }

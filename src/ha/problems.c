@@ -144,7 +144,6 @@ pgraft_ha_watch_problems(const PgraftHaDocument *document)
 static void
 find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *problems)
 {
-	uint32		unreached = pg_atomic_read_u32(&pgraft_ha_shared->unreached);
 	uint64		duplicate = pg_atomic_read_u64(&pgraft_ha_shared->duplicate_heard);
 	bool		has_data = !pgraft_ha_is_witness();
 
@@ -161,8 +160,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_RESTORED, 1);
 	if (stuck)
 		pgraft_add_problem(problems, PGRAFT_CODE_COMMITS_WAIT, 1);
-	if (unreached != 0)
-		pgraft_add_problem(problems, PGRAFT_CODE_UNREACHED, unreached);
+	pgraft_ha_find_login_problems(document, problems);
 	if (pgraft_ha_hears_foreign_cluster())
 		pgraft_add_problem(problems, PGRAFT_CODE_RIVAL, 1);
 	if (duplicate != 0 && pgraft_monotonic_ms() - (raft_time) duplicate < DUPLICATE_MS)

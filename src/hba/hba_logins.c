@@ -49,6 +49,7 @@ typedef struct Interfaces
 } Interfaces;
 
 static void check_member(const PgraftHbaPlan *plan, const List *present, const PgraftHaMember *member);
+static List *resolve_host(const char *host);
 static List *member_roles(bool *ssl);
 static void check_login(const PgraftHbaPlan *plan, const List *present, const PgraftLogin *login);
 static char *rule_to_keep(const HbaLine *present, const PgraftLogin *login);
@@ -97,7 +98,7 @@ check_member(const PgraftHbaPlan *plan, const List *present, const PgraftHaMembe
 	ListCell   *address;
 	ListCell   *role;
 
-	foreach(address, pgraft_resolve_member_host(member->host))
+	foreach(address, resolve_host(member->host))
 	{
 		memcpy(&login.address, lfirst(address), sizeof(login.address));
 		foreach(role, roles)
@@ -111,8 +112,9 @@ check_member(const PgraftHbaPlan *plan, const List *present, const PgraftHaMembe
 	}
 }
 
-List *
-pgraft_resolve_member_host(const char *host)
+/* Returns the addresses of a member's host as struct sockaddr_storage, or NIL if it has none. */
+static List *
+resolve_host(const char *host)
 {
 	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 	struct addrinfo *found = NULL;

@@ -12,13 +12,13 @@
  */
 #include "postgres.h"
 
-#include "pgraft/cluster_hba.h"
 #include "pgraft/differences.h"
 
 #include "internal.h"
 
 static void explain_defects(HealthContext *context);
 static void compare_members(HealthContext *context, const PgraftDifference *row);
+static bool refuses_logins(const HealthContext *context, uint32 member);
 static uint64 value_of(const HealthContext *context, const PgraftDifference *row,
 					   const PgraftHaMember *member);
 
@@ -26,6 +26,7 @@ void
 pgraft_check_fitness(HealthContext *context)
 {
 	explain_defects(context);
+	pgraft_explain_failed_logins(context);
 	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
 		if (row->code == PGRAFT_CODE_MEMBER_DIFFERS)
 			compare_members(context, row);
@@ -53,12 +54,27 @@ compare_members(HealthContext *context, const PgraftDifference *row)
 		uint64		value = value_of(context, row, member);
 
 		/* a defect says more about its rules */
-		if (row->name == NULL &&
-			pgraft_health_problems_of(context, member->id)->has[PGRAFT_CODE_LOGINS_REFUSED])
+		if (row->name == NULL && refuses_logins(context, member->id))
 			continue;
 		if (value != 0 && value != wanted)
 			FIND(context, PGRAFT_CODE_MEMBER_DIFFERS, member->id, row->detail, row->hint);
 	}
+}
+
+/* Returns whether the check has found that a member refuses logins. */
+static bool
+refuses_logins(const HealthContext *context, uint32 member)
+{
+	ListCell   *cell;
+
+	foreach(cell, context->findings)
+	{
+		const PgraftFinding *finding = lfirst(cell);
+
+		if (finding->rule->code == PGRAFT_CODE_LOGINS_REFUSED && finding->member == member)
+			return true;
+	}
+	return false;
 }
 
 /* Returns the hash of a member's value, or 0 if it is unknown or the member does not follow the primary. */
@@ -86,9 +102,6 @@ explain_defects(HealthContext *context)
 		if (pgraft_defect_kind(code) < 0)
 			continue;
 		own = &context->local.defects[pgraft_defect_kind(code)];
-		if (code == PGRAFT_CODE_LOGINS_REFUSED &&
-			pgraft_defect_subject(pgraft_health_problems_of(context, finding->member)->values[code]) != 0)
-			finding->hint = pgraft_admit_members_hint();
 		if (finding->member != context->self || own->set == 0)
 			continue;
 		finding->detail = psprintf("%s: %s", finding->detail, own->detail);

@@ -136,7 +136,7 @@ admit_sender(Port *port, int status)
 
 	if (previous_authentication)
 		previous_authentication(port, status);
-	if (status != STATUS_OK || !am_walsender)
+	if (status != STATUS_OK || !am_walsender || pgraft_ha_is_login_test())
 		return;
 	mine.since = pgraft_monotonic_ms();
 	mine.client = hash_client(port);
@@ -181,8 +181,7 @@ hash_client(const Port *port)
 static bool
 has_member_role(const char *user)
 {
-	return strncmp(user, PGRAFT_HA_LOGIN_PREFIX, strlen(PGRAFT_HA_LOGIN_PREFIX)) == 0 &&
-		has_rolreplication(get_role_oid(user, true));
+	return PGRAFT_IS_OWN_ROLE(user) && has_rolreplication(get_role_oid(user, true));
 }
 
 /* Takes a free slot.  Returns false if there is none. */

@@ -14,7 +14,7 @@
  * the successor will have a standby:
  *
  *	cause			the successor needs
- *	NO_STANDBYS		a standby that reaches its port; both must be asking this primary for WAL
+ *	NO_STANDBYS		a standby that can log in to it; both must be asking this primary for WAL
  *	UNREACHABLE		a standby that reaches its port, which may be this server
  *	any other		nothing: this server is of no use, and standbys can be repaired from the successor
  *
@@ -28,6 +28,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/fitness.h"
+#include "pgraft/member_logins.h"
 
 #include "internal.h"
 
@@ -247,8 +248,7 @@ has_follower_if_needed(const Step *step, int cause, const PgraftHaMember *succes
 		return true;
 	if (!is_starved && peer->port_tried && peer->port_missed_since == 0)
 		return true;
-	if (is_starved && (!pgraft_policy_heard(step, successor->id)->health_message.asks_for_wal ||
-					   successor->problems.has[PGRAFT_CODE_LOGINS_REFUSED]))
+	if (is_starved && !pgraft_policy_heard(step, successor->id)->health_message.asks_for_wal)
 		return false;
 	for (i = 0; i < step->document->n_members; i++)
 	{
@@ -257,7 +257,8 @@ has_follower_if_needed(const Step *step, int cause, const PgraftHaMember *succes
 
 		if (is_sound_standby(step, other) && pgraft_policy_is_regular_standby(step, other) &&
 			(!is_starved || heard->health_message.asks_for_wal) &&
-			reaches_port(&heard->health_message, successor->id))
+			reaches_port(&heard->health_message, successor->id) &&
+			pgraft_ha_login_failure(step->document, other, successor) == PGRAFT_LOGIN_WORKS)
 			return true;
 	}
 	return false;

@@ -228,7 +228,7 @@ awaits_checkpoint(const RoleStep *step)
 }
 
 /*
- * Returns whether the primary or a streaming candidate has yet to check its fitness.  One that has never
+ * Returns whether the primary or a streaming member has yet to check its fitness.  One that has never
  * done so, is unhealthy, or takes too long, is judged by its last report.  A hung postmaster starts no probe.
  */
 static bool
@@ -254,7 +254,7 @@ static const PgraftHaMember *
 find_unfit_target(const RoleStep *step, uint32 target)
 {
 	return step->document->switchover_kind == PGRAFT_SWITCHOVER_FORCED ? NULL :
-		pgraft_ha_find_unfit_target(step->document, target);
+		pgraft_ha_find_unfit_target(step->document, target, true);
 }
 
 /*

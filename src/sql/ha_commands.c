@@ -49,7 +49,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_commit_alone);
 #define FAILOVER_SECONDS 30		/* that the caller waits for a new primary */
 
 static Datum switch_over(FunctionCallInfo fcinfo, bool prewarms);
-static void refuse_unfit_target(const PgraftHaDocument *document, uint32 target);
+static void refuse_unfit_target(const PgraftHaDocument *document, uint32 target, bool is_checked);
 static void warn_of_damage(uint32 target);
 static void warn_of_repairs(const PgraftHaDocument *document);
 static void require_member(PgraftHaDocument *document, uint32 id);
@@ -205,7 +205,7 @@ wait_for_primary(const PgraftHaDocument *before, const PgraftHaCommand *command,
 		}
 		if (document->phase == PGRAFT_HA_STEADY && document->epoch == before->epoch)
 		{
-			refuse_unfit_target(document, command->member);
+			refuse_unfit_target(document, command->member, true);
 			ereport(ERROR,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("the switchover was aborted: %s", document->abort_reason),
@@ -279,7 +279,7 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 		command.member = pgraft_argument_node_id(fcinfo, 0);
 		require_member(document, command.member);
 	}
-	refuse_unfit_target(document, command.member);
+	refuse_unfit_target(document, command.member, false);
 	if (pgraft_has_argument(fcinfo, 1))
 	{
 		TimestampTz at = PG_GETARG_TIMESTAMPTZ(1);
@@ -522,28 +522,28 @@ unix_of_timestamp(TimestampTz moment)
 	return moment + PGRAFT_UNIX_EPOCH_OFFSET;
 }
 
-/* Raises ERROR if the target is unfit, or each candidate for target 0, unless the session insists. */
+/* Raises ERROR if pgraft_ha_find_unfit_target() finds a member, unless the session insists. */
 static void
-refuse_unfit_target(const PgraftHaDocument *document, uint32 target)
+refuse_unfit_target(const PgraftHaDocument *document, uint32 target, bool is_checked)
 {
-	const PgraftHaMember *member = pgraft_ha_find_unfit_target(document, target);
+	const PgraftHaMember *member = pgraft_ha_find_unfit_target(document, target, is_checked);
+	const PgraftFinding *cause = NULL;
 	ListCell   *cell;
 
 	if (member == NULL || allow_unfit)
 		return;
 	foreach(cell, pgraft_read_problems(member->id, &member->problems))
-	{
-		const PgraftFinding *finding = lfirst(cell);
-
-		if (finding->rule->code == pgraft_ha_find_defect(document, member))
-			ereport(ERROR,
-					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
-					 target != 0 ? errmsg("member %u is unfit to be the primary", target) :
-					 errmsg("no standby is fit to be the primary"),
-					 errdetail("%s  Member %u is still the primary.", pgraft_finding_text(finding), document->primary),
-					 pgraft_errremedy(PGRAFT_REMEDY_CURE_OR_FORCE),
-					 errhint("The row \"fitness\" of pgraft_health has the cure.  To insist, run \"SET pgraft.allow_unfit = on\", and repeat the call in that session.")));
-	}
+		if (((PgraftFinding *) lfirst(cell))->rule->code == pgraft_ha_find_defect(document, member))
+		cause = lfirst(cell);
+	if (cause == NULL)
+		cause = pgraft_explain_locked_out(document, member);
+	ereport(ERROR,
+			(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
+			 target != 0 ? errmsg("member %u is unfit to be the primary", target) :
+			 errmsg("no standby is fit to be the primary"),
+			 errdetail("%s  Member %u is still the primary.", pgraft_finding_text(cause), document->primary),
+			 pgraft_errremedy(PGRAFT_REMEDY_CURE_OR_FORCE),
+			 errhint("The row \"fitness\" of pgraft_health has the cure.  To insist, run \"SET pgraft.allow_unfit = on\", and repeat the call in that session.")));
 }
 
 /* Warns if the target has read a damaged page.  Without a target, warns of each such candidate. */

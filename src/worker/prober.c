@@ -6,7 +6,7 @@
  *
  * A probe is half of a TCP handshake: it is reset before its last packet is sent.  So the other
  * postmaster accepts nothing, forks nothing and logs nothing.  Members with a Unix socket as
- * their address are not probed.
+ * their address are not probed.  A port also counts as missed if a real login and replication fail there.
  *
  * The thread calls no PostgreSQL code.  All that it shares with the loop is behind one mutex.
  *
@@ -114,6 +114,8 @@ pgraft_prober_observe(PgraftNet *net, PgraftPolicyInput *input)
 			pgraft_ha_known_member(input->document, peer->id) : NULL);
 		peer->port_tried = target->tried_at != 0 && input->now < target->tried_at + fresh;
 		peer->port_missed_since = peer->port_tried ? target->missed_since : 0;
+		if (peer->port_tried && peer->port_missed_since == 0 && peer->id == input->server.cut_off_from)
+			peer->port_missed_since = input->server.cut_off_since;
 	}
 	input->server.full_since = full_since;
 	input->server.consensus_disk_is_full = consensus_disk_is_full;

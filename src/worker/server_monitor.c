@@ -82,6 +82,8 @@ pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed)
 		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0;
 	server->primary_heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
 	server->wal_asked_at = pg_atomic_read_u64(&pgraft_ha_shared->wal_asked_at);
+	server->cut_off_from = local.cut_off_from;
+	server->cut_off_since = local.cut_off_since;
 	server->wal_epoch = local.role == PGRAFT_HA_ROLE_STANDBY ? local.wal_epoch : 0;
 
 	/* this step may begin an alarm, whose first message has the position */

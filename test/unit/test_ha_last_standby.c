@@ -262,7 +262,7 @@ test_starved_standbys(void)
 	messages[3].ports[1].missed_for = 1;
 	ok(time_to_resign() != 0 && actions.command.as.resign.successor == 3, "its successor is one that the other reaches");
 	begin_starved();
-	document.members[1].problems.has[PGRAFT_CODE_LOGINS_REFUSED] = true;
+	pgraft_add_problem(&document.members[2].problems, PGRAFT_CODE_FAILED_LOGINS, 1 << 1);
 	ok(time_to_resign() != 0 && actions.command.as.resign.successor == 3, "its successor admits the other's login");
 	begin_starved();
 	document.members[2].state = PGRAFT_HA_MEMBER_RECLONE;
