@@ -75,6 +75,7 @@ typedef struct PgraftFinding
 	PgraftSeverity severity;
 	uint32		member;			/* whom it concerns; 0 = the cluster */
 	uint32		about;			/* another member that a report names, or 0 */
+	bool		is_list_item;	/* its detail is no sentence */
 	bool		stands_alone;	/* it is not a consequence of another finding */
 	char	   *detail;
 	char	   *hint;
@@ -88,12 +89,26 @@ typedef struct PgraftHealthRow
 	char	   *detail;
 	char	   *hint;			/* NULL = none */
 	List	   *findings;		/* of PgraftFinding, the most severe first */
+	bool		is_unknown;		/* it would pass, but on outdated facts */
 } PgraftHealthRow;
+
+/* Whether anybody can write. */
+typedef enum PgraftWrites
+{
+	PGRAFT_WRITES_UNKNOWN = 0,
+	PGRAFT_WRITES_NO,
+	PGRAFT_WRITES_YES
+} PgraftWrites;
 
 typedef struct PgraftHealth
 {
 	PgraftSeverity severity;	/* of the worst row */
 	List	   *rows;			/* of PgraftHealthRow */
+	PgraftWrites writes;
+	const char *verdict;		/* says that in words */
+	const char *age;			/* of what is known of the cluster, such as
+								 * "35 s old"; NULL = it is current */
+	const char *unknown;		/* names the unknown checks; NULL = none */
 	int64		replay_ms;		/* that the next primary may need before its
 								 * promotion; -1 = there is no candidate */
 	int64		failover_ms;	/* the same with the failover timeout */
@@ -101,6 +116,21 @@ typedef struct PgraftHealth
 								 * passed; 0 = none */
 	int64		restore_ms;		/* that its restore took */
 } PgraftHealth;
+
+/* A line of the status page and of "pgraftctl status". */
+typedef struct PgraftCause
+{
+	const PgraftFinding *finding;	/* the first one that it stands for */
+	PgraftSeverity severity;
+	const char *text;
+	const char *hint;			/* NULL = none */
+	List	   *effects;		/* the codes of the findings that it explains */
+
+	/* private to causes.c */
+	List	   *members;		/* their names */
+	int			name_at;		/* the offset of the first name in text, or -1 */
+	bool		hints_differ;
+} PgraftCause;
 
 /* ---- engine.c; all results are palloc'd ---- */
 
@@ -121,6 +151,16 @@ extern List *pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 
 /* Returns this server's report in mode consensus, where no worker keeps one. */
 extern PgraftProblems *pgraft_find_consensus_problems(void);
+
+/* ---- causes.c ---- */
+
+/* Returns a PgraftCause for each problem that no other one explains, the critical ones first. */
+extern List *pgraft_list_causes(const PgraftHealth *health);
+
+/* ---- src/sql/health.c ---- */
+
+/* Returns the value of pgraft.health_summary. */
+extern const char *pgraft_show_health_summary(void);
 
 /* ---- slots.c ---- */
 

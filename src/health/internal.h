@@ -7,6 +7,8 @@
  *		*_rules.c		the tables of rules: code, check, severity, detail, hint
  *		engine.c		the table of checks; joins findings to rows
  *		findings.c		creates findings from rules
+ *		verdict.c		says whether anybody can write
+ *		causes.c		reduces the findings to their causes
  *		consensus.c		checks of both modes
  *		votes.c			finds a primary that depends on another site's votes
  *		availability.c	checks of the primary, of commits and of the next failover
@@ -72,6 +74,10 @@ typedef struct HealthContext
 	"Start the missing members, or restore the network to them.  Only if they are permanently lost and " \
 	"switched off, run the command that \"pgraftctl status\" shows.  It can lose transactions."
 
+/* Members mostly have the same path, and a server knows only its own. */
+#define START_THERE(directory) \
+	"run \"pgraftctl start -D " directory "\" on its machine, with its own data directory if that differs"
+
 #define NUMBER(value) psprintf(INT64_FORMAT, (int64) (value))
 #define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)
 
@@ -117,6 +123,19 @@ extern PgraftFinding *pgraft_health_find(HealthContext *context, PgraftCode code
 
 /* Removes a reported finding, because the check can say more.  Returns whether it was there. */
 extern bool pgraft_health_take(HealthContext *context, PgraftCode code, uint32 member);
+
+/* Returns a list of words as "a, b and c". */
+extern char *pgraft_health_join(const List *words);
+
+/* ---- verdict.c ---- */
+
+/* Sets the verdict, once all checks have run. */
+extern void pgraft_health_judge(HealthContext *context);
+
+/* ---- causes.c ---- */
+
+/* Returns the finding from which this one follows in the end, or else this one. */
+extern const PgraftFinding *pgraft_cause_of(const PgraftHealth *health, const PgraftFinding *finding);
 
 /* ---- consensus.c ---- */
 
