@@ -34,6 +34,16 @@ typedef struct PgraftHaSetting
  */
 extern bool pgraft_ha_read_settings(PgraftHaSetting *settings);
 
+/* ---- disk_use.c ---- */
+
+/* The value of PGRAFT_CODE_DISK_LIMITS has four bits for the PgraftLimit behind each code of a disk. */
+#define PGRAFT_IS_DISK_CODE(code) ((code) >= PGRAFT_CODE_DISK && (code) <= PGRAFT_CODE_TABLESPACE_DISK)
+#define PGRAFT_LIMIT_SHIFT(code) (4 * ((code) - PGRAFT_CODE_DISK))
+#define PGRAFT_LIMIT_MASK 15
+
+/* Adds the disks that are nearly full to the report, and the tablespaces in the data directory. */
+extern void pgraft_ha_find_full_disks(PgraftProblems *problems);
+
 /* ---- problems.c ---- */
 
 /*

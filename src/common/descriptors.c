@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * descriptors.c
- *	  Keeps the server's file descriptors out of a forked process.
+ *	  Closes the descriptors that a forked process has inherited, and copies those of another process.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -12,6 +12,7 @@
  */
 #include "pgraft/platform.h"
 
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "pgraft/descriptors.h"
@@ -28,4 +29,23 @@ pgraft_close_descriptors(int first)
 #endif
 	for (fd = first; fd < n; fd++)
 		(void) close((int) fd);
+}
+
+int
+pgraft_copy_descriptor(pid_t pid, int number)
+{
+#ifdef SYS_pidfd_getfd
+	int			process = (int) syscall(SYS_pidfd_open, pid, 0);
+	int			fd;
+
+	if (process < 0)
+		return -1;
+	fd = (int) syscall(SYS_pidfd_getfd, process, number, 0);
+	close(process);
+	return fd;
+#else
+	(void) pid;
+	(void) number;
+	return -1;
+#endif
 }

@@ -13,6 +13,7 @@
  *
  *-------------------------------------------------------------------------
  */
+#include "pgraft/disk_room.h"
 #include "pgraft/state_file.h"
 
 #include <fcntl.h>
@@ -132,8 +133,8 @@ fail(PgraftError *error, const char *action, const char *path)
 {
 	int			save_errno = errno;
 
-	pgraft_error(error, errno == ENOSPC ? PGRAFT_ERR_NO_SPACE : PGRAFT_ERR_IO, "could not %s \"%s\": %s", action,
-				 path, strerror(errno));
+	pgraft_error(error, pgraft_is_no_space(errno) ? PGRAFT_ERR_NO_SPACE : PGRAFT_ERR_IO,
+				 "could not %s \"%s\": %s", action, path, strerror(errno));
 	errno = save_errno;
 	return false;
 }

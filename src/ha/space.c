@@ -27,6 +27,7 @@
 #include "storage/fd.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/disk_room.h"
 #include "pgraft/health.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_limit.h"
@@ -94,13 +95,12 @@ pgraft_ha_watch_space(const PgraftHaDocument *document)
 static uint64
 bound_for_slots(uint64 present)
 {
-	uint64		total;
-	uint64		available;
+	PgraftRoom	room;
 	PgraftWalSpace space;
 
-	if (!pgraft_ha_disk_space(XLOGDIR, &total, &available))
+	if (!pgraft_measure_room(XLOGDIR, &room) || room.total_bytes == 0)
 		return 0;
-	space.available = available / MEGABYTE;
+	space.available = room.free_bytes / MEGABYTE;
 	space.wal = pgraft_ha_wal_size() / MEGABYTE;
 	space.held = pgraft_held_wal() / MEGABYTE;
 	space.max_wal_size = (uint64) max_wal_size_mb;

@@ -20,6 +20,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/disk_room.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/units.h"
 
@@ -90,11 +91,10 @@ pgraft_find_held_wal(PgraftProblems *problems)
 {
 	bool		much;
 	uint64		held = measure_slots(&much);
-	uint64		total;
-	uint64		available;
+	PgraftRoom	room;
 
 	if (much || (held >= (uint64) max_wal_size_mb * MEGABYTE &&
-				 pgraft_ha_disk_space(XLOGDIR, &total, &available) && held >= (available + held) / 4))
+				 pgraft_measure_room(XLOGDIR, &room) && held >= (room.free_bytes + held) / 4))
 		pgraft_add_problem(problems, PGRAFT_CODE_HELD_WAL, pgraft_round_for_report(held / MEGABYTE));
 }
 

@@ -26,6 +26,7 @@
 #include "storage/fd.h"
 
 #include "pgraft/archive_files.h"
+#include "pgraft/disk_room.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 
@@ -83,13 +84,12 @@ static bool
 has_space(const char *directory, const char *path)
 {
 	struct stat status;
-	uint64		total;
-	uint64		available;
+	PgraftRoom	room;
 
-	if (stat(path, &status) != 0 || !pgraft_ha_disk_space(directory, &total, &available))
+	if (stat(path, &status) != 0 || !pgraft_measure_room(directory, &room))
 		return false;
 	errno = ENOSPC;
-	return available >= (uint64) status.st_size + Min(total / 4, SPARE_BYTES);
+	return pgraft_room_takes(&room, (uint64) status.st_size + Min(room.total_bytes / 4, SPARE_BYTES));
 }
 
 static int

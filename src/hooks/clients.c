@@ -38,7 +38,6 @@
 
 #include <signal.h>
 #include <sys/socket.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "access/xact.h"
@@ -60,6 +59,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/disk_room.h"
 #include "pgraft/hooks.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
@@ -207,12 +207,11 @@ await_promotion(void)
 static bool
 cannot_write_cache(const char *database)
 {
-	struct statvfs disk;
+	PgraftRoom	room;
 
 	if (pg_atomic_read_u32(&pgraft_ha_shared->fault) != PGRAFT_HA_CAUSE_NO_SPACE)
 		return false;
-	if (statvfs("base", &disk) != 0 || disk.f_blocks == 0 ||
-		(uint64) disk.f_bavail * disk.f_frsize >= CACHE_BYTES)
+	if (!pgraft_measure_room("base", &room) || pgraft_room_takes(&room, CACHE_BYTES))
 		return false;
 	return !criticalSharedRelcachesBuilt ||
 		access(psprintf("base/%u/" RELCACHE_INIT_FILENAME, get_database_oid(database, true)), F_OK) != 0;

@@ -28,13 +28,13 @@
 /* struct Port is not used, and the headers of Kerberos may be missing */
 #undef ENABLE_GSS
 
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "libpq/auth.h"
 #include "miscadmin.h"
 #include "utils/guc.h"
 
+#include "pgraft/disk_room.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/storage.h"
@@ -172,15 +172,15 @@ measure_machine(void)
 	long		pages = sysconf(_SC_PHYS_PAGES);
 	long		page_size = sysconf(_SC_PAGESIZE);
 	uint64		size;
-	struct statvfs shared;
+	PgraftRoom	shared;
 
 	memory = Min(memory, memory_v1);
 	if (pages > 0 && page_size > 0)
 		memory = Min(memory, (uint64) pages * (uint64) page_size);
 	half_of_memory = (int) Max(Min(memory / 2 / MEGABYTE, LARGEST_MB), SMALLEST_MB);
 	size = Min(memory / 8, (uint64) FORMER_MB * MEGABYTE);
-	if (statvfs("/dev/shm", &shared) == 0 && shared.f_blocks > 0)
-		size = Min(size, (uint64) shared.f_blocks * shared.f_frsize / 2);
+	if (pgraft_measure_room("/dev/shm", &shared) && shared.total_bytes > 0)
+		size = Min(size, shared.total_bytes / 2);
 	former_default = Max((int) (size / MEGABYTE), SMALLEST_MB);
 }
 

@@ -20,12 +20,12 @@
  */
 #include "postgres.h"
 
-#include <sys/statvfs.h>
 
 #include "miscadmin.h"
 #include "storage/latch.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/disk_room.h"
 #include "pgraft/settings.h"
 #include "pgraft/storage.h"
 
@@ -207,10 +207,9 @@ request_snapshot(const char *directory, raft_index index, raft_time deadline)
 static void
 require_space(const char *directory, uint64 bytes)
 {
-	struct statvfs disk;
+	PgraftRoom	room;
 
-	if (statvfs(directory, &disk) == 0 && disk.f_blocks > 0 &&
-		(uint64) disk.f_bavail * disk.f_frsize < 2 * bytes)
+	if (pgraft_measure_room(directory, &room) && !pgraft_room_takes(&room, 2 * bytes))
 		ereport(ERROR,
 				(errcode(ERRCODE_DISK_FULL),
 				 errmsg("this member has too little disk space for a dump"),

@@ -1113,6 +1113,14 @@ extern void pgraft_prober_observe(PgraftNet *net, PgraftPolicyInput *input);
 /* Switches the prober to its faster rate, or back. */
 extern void pgraft_prober_hurry(bool hurry);
 
+/* ---- full_disks.c ---- */
+
+/* Returns whether a disk of the data, the WAL or a tablespace is full.  Only one thread may call it. */
+extern bool pgraft_has_full_disk(void);
+
+/* Returns whether a directory is known to have less than a megabyte left, or no inode. */
+extern bool pgraft_disk_is_full(const char *directory);
+
 /* ---- stuck_clients.c ---- */
 
 /*

@@ -19,14 +19,14 @@
 #include <dirent.h>
 #include <netdb.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <unistd.h>
+
+#include "pgraft/descriptors.h"
 
 #include "internal.h"
 
 #define ENDS_SIZE (2 * CTL_ADDRESS_SIZE)
 
-static int	copy_descriptor(pid_t pid, int number);
 static bool may_copy_descriptors(const CtlPooler *pooler);
 static bool shut_down(const CtlPooler *pooler, const PGresult *sockets, const bool *chosen);
 static bool describe_ends(int fd, char *ends);
@@ -57,30 +57,10 @@ ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sock
 	return true;
 }
 
-/* Returns a copy of another process's file descriptor, or -1. */
-static int
-copy_descriptor(pid_t pid, int number)
-{
-#ifdef SYS_pidfd_getfd
-	int			process = (int) syscall(SYS_pidfd_open, pid, 0);
-	int			fd;
-
-	if (process < 0)
-		return -1;
-	fd = (int) syscall(SYS_pidfd_getfd, process, number, 0);
-	close(process);
-	return fd;
-#else
-	(void) pid;
-	(void) number;
-	return -1;
-#endif
-}
-
 static bool
 may_copy_descriptors(const CtlPooler *pooler)
 {
-	int			fd = copy_descriptor(pooler->child.pid, STDERR_FILENO);
+	int			fd = pgraft_copy_descriptor(pooler->child.pid, STDERR_FILENO);
 
 	if (fd >= 0)
 		close(fd);
@@ -113,7 +93,7 @@ shut_down(const CtlPooler *pooler, const PGresult *sockets, const bool *chosen)
 	while ((entry = readdir(directory)) != NULL)
 	{
 		int			number = ctl_number_of(entry->d_name);
-		int			fd = number > STDERR_FILENO ? copy_descriptor(pooler->child.pid, number) : -1;
+		int			fd = number > STDERR_FILENO ? pgraft_copy_descriptor(pooler->child.pid, number) : -1;
 
 		if (fd < 0)
 			continue;
