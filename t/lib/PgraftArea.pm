@@ -103,6 +103,7 @@ sub stage
 		chmod(0755, $copy);
 	}
 	link_all($lib, "$stage$lib");
+	link_all("$share/tsearch_data", "$stage$share/tsearch_data");
 	link_all($share, "$stage$share");
 	link_all("$share/extension", "$stage$share/extension");
 
