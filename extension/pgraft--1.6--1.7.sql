@@ -41,6 +41,15 @@ SQLSTATE 55000: not in HA mode, no primary, or strict mode
 REVOKE EXECUTE ON FUNCTION pgraft_commit_alone() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_commit_alone() TO pgraft_admin;
 
+CREATE FUNCTION pgraft_file_facts(OUT kind text, OUT name text, OUT value text, OUT harmless boolean)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_file_facts'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_file_facts() IS
+'Describes this server''s authentication rules, user maps and dictionary files for a comparison.
+It is for internal use.
+SQLSTATE 42501: the role is not a superuser.';
+
 CREATE FUNCTION pgraft_order_restore(node_id integer, token bigint)
 RETURNS void
 AS 'MODULE_PATHNAME', 'pgraft_sql_order_restore'

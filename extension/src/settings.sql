@@ -93,6 +93,15 @@ the server cannot apply the stored rules, and is null otherwise.
 SQLSTATE 42501: the role may not call pg_hba_file_rules()
          55000: not in HA mode, or not preloaded.';
 
+CREATE FUNCTION pgraft_file_facts(OUT kind text, OUT name text, OUT value text, OUT harmless boolean)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_file_facts'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_file_facts() IS
+'Describes this server''s authentication rules, user maps and dictionary files for a comparison.
+It is for internal use.
+SQLSTATE 42501: the role is not a superuser.';
+
 CREATE FUNCTION pgraft_check_hba(rules bytea)
 RETURNS void
 AS 'MODULE_PATHNAME', 'pgraft_sql_check_hba'

@@ -577,14 +577,14 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PGRAFT_HBA_HAS_REGEX true
 #define pgraft_file_of_tokens(line) ((line)->file_name)
 #define pgraft_file_of_rule(rule) ((rule)->sourcefile)
-#define pgraft_tokenize_hba(file, lines) \
-	(FreeFile(open_auth_file(HbaFileName, ERROR, 0, NULL)), *(lines) = NIL, \
-	 tokenize_auth_file(HbaFileName, (file), (lines), DEBUG3, 0))
+#define pgraft_tokenize_auth_file(path, file, lines) \
+	(FreeFile(open_auth_file((path), ERROR, 0, NULL)), *(lines) = NIL, \
+	 tokenize_auth_file((path), (file), (lines), DEBUG3, 0))
 #else
 #define PGRAFT_HBA_HAS_REGEX false
 #define pgraft_file_of_tokens(line) HbaFileName
 #define pgraft_file_of_rule(rule) HbaFileName
-#define pgraft_tokenize_hba(file, lines) ((void) tokenize_auth_file(HbaFileName, (file), (lines), DEBUG3))
+#define pgraft_tokenize_auth_file(path, file, lines) ((void) tokenize_auth_file((path), (file), (lines), DEBUG3))
 #endif
 
 #if PG_VERSION_NUM >= 160000

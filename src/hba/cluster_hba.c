@@ -20,19 +20,24 @@
 #include "libpq/hba.h"
 #include "storage/fd.h"
 
-#include "pgraft/cluster_hba.h"
 #include "pgraft/compat.h"
+#include "pgraft/hba_meaning.h"
 #include "pgraft/hba_text.h"
 
 static char *find_write_error(void);
-static List *tokenize(const char *text);
 static void parse_line(PgraftHbaPlan *plan, TokenizedAuthLine *line);
 static char *catch_error(TokenizedAuthLine *line);
 
 char *
 pgraft_read_hba(void)
 {
-	FILE	   *file = AllocateFile(HbaFileName, "r");
+	return pgraft_read_auth_file(HbaFileName);
+}
+
+char *
+pgraft_read_auth_file(const char *path)
+{
+	FILE	   *file = AllocateFile(path, "r");
 	StringInfoData text;
 	char		part[4096];
 	size_t		length;
@@ -74,7 +79,7 @@ pgraft_plan_hba(const char *rules, bool is_witness)
 	}
 	for (p = rules; p != NULL && *p != '\0'; p++)
 		plan->n_lines += *p == '\n';
-	foreach(cell, tokenize(plan->wanted))
+	foreach(cell, pgraft_tokenize_auth_text(HbaFileName, plan->wanted))
 		if (plan->error == NULL)
 		parse_line(plan, lfirst(cell));
 	if (plan->error == NULL && plan->rules == NIL)
@@ -96,8 +101,8 @@ find_write_error(void)
 	return access(path, W_OK) == 0 ? NULL : psprintf("could not write to directory \"%s\": %m", path);
 }
 
-static List *
-tokenize(const char *text)
+List *
+pgraft_tokenize_auth_text(const char *path, const char *text)
 {
 	FILE	   *file;
 	List	   *lines;
@@ -108,8 +113,8 @@ tokenize(const char *text)
 	if (file == NULL)
 		ereport(ERROR,
 				(errcode(ERRCODE_OUT_OF_MEMORY),
-				 errmsg("could not read the rules for \"%s\": %m", HbaFileName)));
-	pgraft_tokenize_hba(file, &lines);
+				 errmsg("could not read the rules for \"%s\": %m", path)));
+	pgraft_tokenize_auth_file(path, file, &lines);
 	fclose(file);
 	return lines;
 }
@@ -159,7 +164,7 @@ pgraft_parse_hba(const char *text)
 	List	   *rules = NIL;
 	ListCell   *cell;
 
-	foreach(cell, tokenize(text))
+	foreach(cell, pgraft_tokenize_auth_text(HbaFileName, text))
 	{
 		TokenizedAuthLine *line = lfirst(cell);
 		HbaLine    *rule = line->err_msg == NULL ? parse_hba_line(line, DEBUG3) : NULL;

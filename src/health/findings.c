@@ -173,7 +173,8 @@ value_text(const PgraftHealthRule *rule, int64 value)
 			return value == InvalidOid ? "of a shared catalog, or one that replay has read," :
 				psprintf("of %s", pgraft_health_database((Oid) value));
 		case PGRAFT_UNIT_DATABASES:
-			return pgraft_health_database(pgraft_defect_subject(value));
+			return pgraft_defect_subject(value) != 0 ? pgraft_health_database(pgraft_defect_subject(value)) :
+				"a rule of \"pg_hba.conf\"";
 		case PGRAFT_UNIT_LOGINS:
 			return pgraft_defect_subject(value) != 0 ? "members" : "a member or a proxy";
 		case PGRAFT_UNIT_ARCHIVER:

@@ -92,9 +92,10 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_LIBRARY_MISSING, .check = "fitness", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_DATABASES,
-		.meaning = "A member lacks the library of an installed extension.",
-		.detail = "lacks the library of an extension in $1",
-		.hint = "\"pgraftctl status\" on $N names the extension.  Install its package there, in the same version "
+		.meaning = "A member lacks a file that it would need as the primary, such as a library, an output plugin or a "
+		"text search dictionary.",
+		.detail = "lacks a library, output plugin, text search dictionary or other file that $1 needs",
+		.hint = "\"pgraftctl status\" on $N names the file.  Install it there, in the same version "
 		"on all members.  \"SELECT pg_reload_conf()\" on that member then checks again at once.",
 	},
 	{.code = PGRAFT_CODE_ARCHIVER_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,

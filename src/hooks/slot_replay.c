@@ -30,6 +30,7 @@
 #include "replication/snapbuild.h"
 #include "storage/fd.h"
 
+#include "pgraft/ha.h"
 #include "pgraft/hooks.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/slot_sync.h"
@@ -255,6 +256,10 @@ update_copy(const Entry *entry, XLogRecPtr lsn)
 			pgraft_write_slot_marker(name, &incomplete);
 		pgraft_set_slot(data, true);
 		write_snapshot(entry);
+
+		/* the fitness probe looks for the output plugin of a new copy */
+		if (slot == NULL && pgraft_ha_shared != NULL)
+			pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, PGRAFT_CHANGE_BIT(data->database));
 	}
 	else if (slot->data.restart_lsn == data->restart_lsn &&
 			 slot->data.confirmed_flush < data->confirmed_flush)

@@ -501,7 +501,7 @@ is_library(const char *path)
 
 	if (strncmp(path, "$libdir/", strlen("$libdir/")) == 0)
 		path = psprintf("%s%s", pkglib_path, path + strlen("$libdir"));
-	return (stat(path, &file) == 0 && S_ISREG(file.st_mode)) || access(psprintf("%s" DLSUFFIX, path), F_OK) == 0;
+	return access(stat(path, &file) == 0 && S_ISREG(file.st_mode) ? path : psprintf("%s" DLSUFFIX, path), R_OK) == 0;
 }
 
 /* What it will be, or is; 0 if this release has no such setting. */

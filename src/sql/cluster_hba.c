@@ -21,8 +21,8 @@
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 
-#include "pgraft/cluster_hba.h"
 #include "pgraft/ha.h"
+#include "pgraft/hba_meaning.h"
 #include "pgraft/hba_text.h"
 #include "pgraft/remedies.h"
 #include "pgraft/settings.h"
@@ -162,7 +162,10 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 				 hint_at_prefix_length(rules)));
 	pgraft_check_hba_logins(plan);
 	if (warn && local.role != PGRAFT_HA_ROLE_WITNESS)
+	{
 		pgraft_warn_of_shadowed_rules(plan);
+		pgraft_warn_of_missing_maps(plan);
+	}
 	if (warn && rules[0] != '\0' && local.role != PGRAFT_HA_ROLE_WITNESS)
 		warn_of_earlier_rule(plan);
 	return rules;

@@ -22,6 +22,7 @@ succeeds([ 'init', member_options(1) ], qr/is the primary/, 'init');
 my @from = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
 $cluster->query(1, 'CREATE ROLE clerk LOGIN IN ROLE pgraft_admin, pgraft_reader, pg_read_all_settings');
 replace(1, (slurp_file(path(1)) =~ s/^(?=local)/  local all clerk \\\r\n trust\r\n/mr) . '# no newline');
+append_to_file("$data{1}/pg_ident.conf", "s3cret somebody clerk\n");
 $cluster->query(1, 'SELECT pg_reload_conf()');
 my $own = slurp_file(path(1));
 

@@ -4,7 +4,7 @@
  *	  pgraftctl check: shows what differs between the members and should not.
  *
  * After a failover clients get the configuration of another server.  So this command compares
- * settings, rules of pg_hba.conf, versions, files of extensions, and sort orders.  What must
+ * settings, rules, user maps, dictionaries, versions, files of extensions, and sort orders.  What must
  * differ, or may, is left out: pgraft_setting_owner() knows the settings.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -17,13 +17,15 @@
 #include "pgraftctl.h"
 
 #include "pgraft/differences.h"
+#include "pgraft/version.h"
 
 #include "config/config.h"
 
 static void run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
 static bool compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n);
-static char *add_dangers(const char *sql);
+static const char *choose_files_query(const CtlMember *members, int n);
+static char *add_dangers(const char *sql, const char *answers);
 static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *members, int n);
 
 /*
@@ -32,14 +34,16 @@ static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *me
  */
 static const char *const facts_query =
 "SELECT json_build_object('id', current_setting('pgraft.node_id')::int, 'primary', pgraft_is_primary(),"
-" 'facts', json_build_object("
+" 'harmless', ARRAY(SELECT name FROM file WHERE harmless),"
+" 'findings', (SELECT json_object_agg(code, detail) FROM pgraft_health_findings()"
+" WHERE check_name = 'fitness' AND node_id = current_setting('pgraft.node_id')::int),"
+" 'facts', (SELECT coalesce(jsonb_object_agg(kind, items), '{}')"
+" FROM (SELECT kind, jsonb_object_agg(name, value) AS items FROM file GROUP BY kind) kinds) || jsonb_build_object("
 "'setting', (SELECT json_object_agg(name, CASE WHEN source = 'override' THEN NULL"
 " WHEN setting = reset_val THEN current_setting(name) ELSE reset_val END)"
 " FROM pg_settings WHERE pgraft_setting_owner(name) = 'common' AND context <> 'internal'"
 " AND name NOT LIKE 'transaction\\_%'),"
 "'storage', json_build_object('data_checksums', current_setting('data_checksums')),"
-"'pg_hba.conf', (SELECT json_object_agg(rule, 'present') FROM hba),"
-"'order', (SELECT json_build_object('the rules', string_agg(rule, ' ' ORDER BY number)) FROM hba),"
 "'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
 "'extension', (SELECT json_object_agg(name, 'version ' || default_version) FROM pg_available_extensions),"
 "'library', (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"
@@ -49,10 +53,19 @@ static const char *const facts_query =
 " pg_database_collation_actual_version(oid))) FROM pg_database)))"
 " FROM (SELECT 1) one";
 
-static const char *const hba_query =
-"WITH hba AS (SELECT ordinality AS number, coalesce('error: ' || error, concat_ws(' ', type,"
+static const char *const files_query = "WITH file AS (SELECT * FROM pgraft_file_facts()) ";
+
+/* The SQL objects of release 1.6 lack that function.  Secrets are left out. */
+static const char *const older_files_query =
+"WITH hba AS (SELECT ordinality AS number, CASE WHEN error IS NOT NULL THEN 'an invalid line' ELSE concat_ws(' ', type,"
 " array_to_string(database, ','), array_to_string(user_name, ','), address, netmask, auth_method,"
-" array_to_string(options, ' '))) AS rule FROM pg_hba_file_rules() WITH ORDINALITY) ";
+" (SELECT string_agg(o, ' ') FROM unnest(options) o WHERE o !~ '^(ldapbindpasswd|radiussecrets)=')) END AS rule"
+" FROM pg_hba_file_rules() WITH ORDINALITY),"
+" file (kind, name, value, harmless) AS (SELECT 'pg_hba.conf', rule, 'present',"
+" rule ~ '^host(ssl)? (all|postgres|replication) [+]pgraft_replication all scram-sha-256$' FROM hba"
+" UNION ALL SELECT 'order', 'the rules', string_agg(rule, ' ' ORDER BY number), false FROM hba"
+" UNION ALL SELECT 'pg_ident.conf', concat_ws(' ', map_name, sys_name, pg_username), 'present', true"
+" FROM pg_ident_file_mappings WHERE error IS NULL) ";
 
 /* $1 the answers, $2 how "pgraftctl config set" is called. */
 static const char *const comparison =
@@ -71,7 +84,13 @@ static const char *const comparison =
 " SELECT CASE kind WHEN 'order' THEN 'pg_hba.conf' ELSE kind END AS \"What\", name AS \"Name\","
 " CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
 " CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"
-" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file on that member, and run \"pg_ctl reload\" there.'"
+" WHEN name = 'an invalid or unreadable line' THEN 'Correct the line that \"SELECT * FROM '"
+" || CASE kind WHEN 'pg_hba.conf' THEN 'pg_hba_file_rules' ELSE 'pg_ident_file_mappings' END"
+" || ' WHERE error IS NOT NULL\" shows on that member, and run \"pg_ctl reload\" there.'"
+" WHEN kind = 'pg_ident.conf' THEN 'Give all members the same maps, and run \"pg_ctl reload\" on each.'"
+" WHEN kind = 'dictionary' THEN 'Install the same file in \"tsearch_data\" on all members.'"
+" || '  Health reports the difference if a text search dictionary uses the file.'"
+" WHEN kind IN ('pg_hba.conf', 'order') THEN 'Change the file, or the one that it includes, on that member, and run \"pg_ctl reload\" there.'"
 " || '  \"pgraftctl hba\" sets rules for all members.'"
 " WHEN name = 'PostgreSQL' AND (TABLE majors) THEN 'Complete the major upgrade with \"pgraftctl upgrade\".  Nothing else is compared until then.'"
 " WHEN kind = 'version' THEN 'Install the same version on all members, and run \"pgraftctl restart --rolling\".'"
@@ -85,7 +104,7 @@ const CtlCommand ctl_cmd_check = {
 	.name = "check",
 	.group = CTL_GROUP_SHOW,
 	.summary = "show what differs between the members",
-	.details = "Compares settings, rules of `pg_hba.conf`, versions, files of extensions, and collations"
+	.details = "Compares settings, rules of `pg_hba.conf`, user maps, text search dictionaries, versions, files of extensions, and collations"
 	" of the members that have data.  Each row says what to do, and whether the difference endangers a failover; health then reports it too.  The command needs a "
 	"superuser.\n"
 	"Exit status 0 means that all members answer and match, and 1 that they do not.",
@@ -125,11 +144,11 @@ name_witnesses(PGconn *connection)
 static bool
 compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
 {
-	char	   *answers = ctl_query_all_members(connection, members, n, psprintf("%s%s", hba_query, facts_query));
+	char	   *answers = ctl_query_all_members(connection, members, n, psprintf("%s%s", choose_files_query(members, n), facts_query));
 	char	   *command = ctl_command(options, "config set");
 	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
 	char	   *with_rules = add_shared_rules(connection, sql, members, n);
-	int			differences = ctl_print_query(connection, add_dangers(with_rules),
+	int			differences = ctl_print_query(connection, add_dangers(with_rules, answers),
 											  options->format, "No differences were found between the members that answer.");
 
 	for (int i = 0; i < n; i++)
@@ -137,29 +156,40 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 	return differences == 0;
 }
 
+/* Returns the query for the facts about files that all members can answer. */
+static const char *
+choose_files_query(const CtlMember *members, int n)
+{
+	for (int i = 0; i < n; i++)
+		if (members[i].answers && strcmp(ctl_objects_version(members[i].connection), PGRAFT_MIN_RELEASE) == 0)
+			return older_files_query;
+	return files_query;
+}
+
 /*
  * Returns the query with a note on each difference that endangers a failover, and with the defects that
- * only some members have.  Those cover the rules for members.
+ * only some members have.  Those cover the rules for members.  A member's own finding names the cause.
  */
 static char *
-add_dangers(const char *sql)
+add_dangers(const char *sql, const char *answers)
 {
 	PQExpBuffer rows = createPQExpBuffer();
 
 	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
 		appendPQExpBuffer(rows, "%s('%s', '%s', '%s')", rows->len > 0 ? ", " : "", row->kind,
 						  row->name != NULL ? row->name : "", pgraft_code_name(row->code));
-	return psprintf("WITH danger (kind, name, code) AS (VALUES %s)"
+	return psprintf("WITH danger (kind, name, code) AS (VALUES %s), answer AS (SELECT json_array_elements(%s::json) AS said)"
 					" SELECT \"What\", \"Name\", \"Difference\", \"What to do\" || coalesce((SELECT"
 					" '  This endangers a failover (health code ' || code || ').' FROM danger"
 					" WHERE kind = \"What\" AND name IN ('', \"Name\")"
-					" AND \"Name\" !~ '^host(ssl)? (all|postgres|replication) [+]pgraft_replication all scram-sha-256 ?$'), '')"
+					" AND \"Name\" NOT IN (SELECT json_array_elements_text(said->'harmless') FROM answer)), '')"
 					" AS \"What to do\" FROM (%s) found"
-					" UNION ALL SELECT d.kind, f.code, f.detail, f.hint || '  This endangers a failover.'"
+					" UNION ALL SELECT d.kind, f.code, coalesce((SELECT said->'findings'->>f.code FROM answer"
+					" WHERE (said->>'id')::int = f.node_id), f.detail), f.hint || '  This endangers a failover.'"
 					" FROM (SELECT *, count(*) OVER (PARTITION BY code) FROM pgraft_health_findings()) f"
 					" JOIN danger d ON d.kind = 'fitness' AND d.code = f.code"
 					" WHERE f.count < (SELECT count(*) FROM pgraft_ha_member_list())",
-					ctl_finish_buffer(rows), sql);
+					ctl_finish_buffer(rows), answers, sql);
 }
 
 /* Returns the query with one more row for each member on which the shared rules are not in force. */
