@@ -207,6 +207,11 @@ extern void pgraft_check_archive(HealthContext *context);
 /* Explains the defects that members report, and compares the members. */
 extern void pgraft_check_fitness(HealthContext *context);
 
+/* ---- logins.c ---- */
+
+/* Adds a finding for each cause of failed logins between members. */
+extern void pgraft_explain_failed_logins(HealthContext *context);
+
 /* ---- transactions.c ---- */
 
 /* Checks how close transaction IDs and multixacts are to wraparound. */

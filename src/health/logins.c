@@ -128,7 +128,7 @@ explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 other
 	const Explanation *explanation = &explanations[cause];
 	const PgraftLoginResult *own = &context->local.failed_login;
 	uint32		id = context->document.members[member].id;
-	const char *name = pgraft_health_name(context, id);
+	const char *name = pgraft_member_name(id);
 	PgraftFinding *finding = FIND(context, PGRAFT_CODE_LOGINS_REFUSED, id, "");
 	bool		is_own = false;
 	StringInfoData names;
@@ -141,7 +141,7 @@ explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 other
 		if ((others & 1u << i) == 0)
 			continue;
 		appendStringInfo(&names, "%s%s", names.len == 0 ? "" : others >> i == 1 ? " and " : ", ",
-						 pgraft_health_name(context, other));
+						 pgraft_member_name(other));
 		is_own |= explanation->side == AT_SERVER ? other == context->self && id == own->member :
 			id == context->self && other == own->member;
 	}
@@ -168,7 +168,10 @@ role_of(const char *member)
 static char *
 fill(const char *text, const char *first, const char *member)
 {
-	return pgraft_health_expand(text, 0, member, (const char *const[3]) {first});
+	const char *mark = strchr(text, '$');
+
+	return mark == NULL ? pstrdup(text) :
+		psprintf("%.*s%s%s", (int) (mark - text), text, mark[1] == 'N' ? member : first, fill(mark + 2, first, member));
 }
 
 PgraftFinding *
@@ -182,7 +185,6 @@ pgraft_explain_locked_out(const PgraftHaDocument *document, const PgraftHaMember
 		cause = PGRAFT_LOGIN_PACKETS;
 	context->self = (uint32) pgraft_node_id;
 	context->document = *document;
-	pgraft_read_members(&context->members);
 	pgraft_ha_read_local(&context->local);
 	if (explanations[cause].side == AT_CLIENT)
 		explain(context, cause, (int) (client - document->members), 1u << (server - document->members));
