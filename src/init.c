@@ -217,6 +217,7 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_ha_visible_commits_size());
+		RequestAddinShmemSpace(pgraft_ha_client_sockets_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 		RequestAddinShmemSpace(pgraft_result_changes_shmem_size());
 		RequestAddinShmemSpace(pgraft_session_state_shmem_size());
@@ -247,6 +248,7 @@ start_shared_memory(void)
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
 	pgraft_ha_create_visible_commits();
+	pgraft_ha_create_client_sockets();
 	pgraft_proxies_create_shmem();
 	pgraft_result_changes_create_shmem();
 	pgraft_session_state_create_shmem();
@@ -305,11 +307,13 @@ install_ha(void)
 	pgraft_ha_install_timeline_skip();
 	pgraft_ha_install_first_snapshot();
 	pgraft_ha_install_damage_file();
+	pgraft_ha_install_space_errors();
 	pgraft_ha_install_tablespaces();
 	pgraft_ha_install_prepared_files();
 	pgraft_ha_install_archive_module();
 	pgraft_ha_install_recovery_shmem();
 	pgraft_ha_install_subscriber();
+	pgraft_ha_install_client_sockets();
 	pgraft_ha_install_clients();
 	pgraft_ha_install_member_roles();
 	pgraft_ha_install_login_answer();

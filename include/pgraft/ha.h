@@ -270,6 +270,8 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 silent_standbys;	/* bit i: the document's members[i] */
 	pg_atomic_uint32 standbys_late; /* boolean: commits wait for standbys that
 									 * confirm nothing; by "pgraft ha" */
+	pg_atomic_uint32 lacked_space;	/* boolean: a write has failed for that
+									 * reason; the consensus worker clears it */
 	PgraftSessionProbe probe;
 	PgraftFitnessShared fitness;
 	pg_atomic_uint32 awaits_snapshot;	/* boolean: recovery lacks some
@@ -882,12 +884,5 @@ extern void pgraft_record_changed_login_roles(const PgraftLoginRoles *roles);
 
 /* Reads the catalog into the copy, unless that was done since the last change.  Called at a login. */
 extern void pgraft_refresh_login_roles(void);
-
-/* ---- src/shared/disk_space.c ---- */
-/*
- * Gets the total and the available bytes of the path's file system.  Returns false if they
- * are unknown.
- */
-extern bool pgraft_ha_disk_space(const char *path, uint64 *total, uint64 *available);
 
 #endif							/* PGRAFT_HA_H */

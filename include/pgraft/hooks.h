@@ -485,6 +485,10 @@ extern bool pgraft_ha_upstream_has_moved(const char *host, pid_t receiver);
 /* Removes the damage file, and installs the log hook that writes it. */
 extern void pgraft_ha_install_damage_file(void);
 
+/* ---- space_errors.c ---- */
+/* Installs the log hook that reports a full disk or quota to the consensus worker. */
+extern void pgraft_ha_install_space_errors(void);
+
 /* ---- replay.c ---- */
 /* Wraps restore_command, and arranges for the startup process to get pgraft's signal handler. */
 extern void pgraft_ha_install_replay(void);
@@ -629,6 +633,16 @@ extern void pgraft_end_probe(void);
  * time after its login.
  */
 extern void pgraft_ha_record_session(raft_time logged_in_at);
+
+/* ---- client_sockets.c ---- */
+/* Finds out how a session's socket can be closed here, and installs the hook that publishes it. */
+extern void pgraft_ha_install_client_sockets(void);
+
+extern Size pgraft_ha_client_sockets_size(void);
+extern void pgraft_ha_create_client_sockets(void);
+
+/* Shuts down the socket of the session with this entry (processes.h), if it has a client.  Never waits. */
+extern void pgraft_ha_close_client_socket(int number, int pid);
 
 /* ---- clients.c ---- */
 /* Installs the hook that delays or refuses new connections on a server without a lease. */

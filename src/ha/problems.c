@@ -17,8 +17,6 @@
  */
 #include "postgres.h"
 
-#include <sys/stat.h>
-
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
@@ -52,25 +50,12 @@
 #define POLL_MS 1000
 #define FILE_POLL_MS 3000
 #define PROPOSE_MS 100			/* a report of problems must hold up nothing */
-#define DISK_PERCENT 80
-#define MAX_DISKS 32
-#define SPACES "pg_tblspc"
 #define STALLED_MS 3000
 #define LEAST_REPLAY_MS 200
 #define NO_CONNECTIONS_MS 2000
 #define CLOSE_BYTES (16 * MEGABYTE)
 
-/* The disks that were already checked, so that each is reported once. */
-typedef struct Disks
-{
-	dev_t		devices[MAX_DISKS];
-	int			n;
-} Disks;
-
 static void find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *problems);
-static void find_full_disks(PgraftProblems *problems);
-static uint64 used_percent(const char *path, Disks *seen);
-static uint64 fullest_tablespace(Disks *seen);
 static const PgraftProblems *find_in_files(bool has_data);
 static void find_wal_senders(const PgraftHaDocument *document, PgraftProblems *problems);
 static int	count_outside_senders(const PgraftHaDocument *document);
@@ -221,7 +206,7 @@ find_in_files(bool has_data)
 	polled_at = pgraft_monotonic_ms();
 	seen_reload = PgReloadTime;
 	memset(&fresh, 0, sizeof(fresh));
-	find_full_disks(&fresh);
+	pgraft_ha_find_full_disks(&fresh);
 	pgraft_find_held_wal(&fresh);
 	if (pgraft_find_config_error() != NULL)
 		pgraft_add_problem(&fresh, PGRAFT_CODE_CONFIG, 1);
@@ -318,86 +303,6 @@ find_overruled(PgraftProblems *problems)
 	}
 	if (lines > 0)
 		pgraft_add_problem(problems, PGRAFT_CODE_OVERRULED, (uint64) lines);
-}
-
-/* ----------------------------------------------------------------
- * Disks
- * ----------------------------------------------------------------
- */
-
-/* Reports disks that are nearly full, and tablespaces that are kept in the data directory. */
-static void
-find_full_disks(PgraftProblems *problems)
-{
-	char	   *state = pgraft_storage_directory();
-	const char *const paths[] = {".", XLOGDIR, state};
-	const PgraftCode codes[] = {PGRAFT_CODE_DISK, PGRAFT_CODE_WAL_DISK, PGRAFT_CODE_STATE_DISK};
-	Disks		seen = {{0}, 0};
-	uint64		percent;
-	int			kept;
-	size_t		i;
-
-	for (i = 0; i < lengthof(paths); i++)
-	{
-		percent = used_percent(paths[i], &seen);
-		if (percent >= DISK_PERCENT)
-			pgraft_add_problem(problems, codes[i], percent / 5 * 5);
-	}
-	percent = fullest_tablespace(&seen);
-	if (percent >= DISK_PERCENT)
-		pgraft_add_problem(problems, PGRAFT_CODE_TABLESPACE_DISK, percent / 5 * 5);
-	kept = pgraft_ha_count_kept_tablespaces();
-	if (kept > 0)
-		pgraft_add_problem(problems, PGRAFT_CODE_KEPT_TABLESPACES, (uint64) kept);
-	pfree(state);
-}
-
-/*
- * Returns how full the path's disk is, or 0 if that is unknown or the disk was already
- * seen.  Disks are told apart by device, because volumes often have the same size.
- */
-static uint64
-used_percent(const char *path, Disks *seen)
-{
-	struct stat status;
-	uint64		total;
-	uint64		available;
-	int			i;
-
-	if (stat(path, &status) != 0 || !pgraft_ha_disk_space(path, &total, &available) || total == 0)
-		return 0;
-	for (i = 0; i < seen->n; i++)
-		if (seen->devices[i] == status.st_dev)
-			return 0;
-	if (seen->n < MAX_DISKS)
-		seen->devices[seen->n++] = status.st_dev;
-	return (total - available) * 100 / total;
-}
-
-/*
- * Returns the usage of the fullest disk that holds only tablespaces.  A standby stops when
- * it cannot replay into one.
- */
-static uint64
-fullest_tablespace(Disks *seen)
-{
-	DIR		   *directory = AllocateDir(SPACES);
-	struct dirent *entry;
-	uint64		fullest = 0;
-
-	while ((entry = ReadDirExtended(directory, SPACES, LOG)) != NULL)
-	{
-		char		path[MAXPGPATH];
-		uint64		percent;
-
-		if (entry->d_name[0] == '.')
-			continue;
-		snprintf(path, sizeof(path), "%s/%s", SPACES, entry->d_name);
-		percent = used_percent(path, seen);
-		fullest = Max(fullest, percent);
-	}
-	FreeDir(directory);
-	return fullest;
 }
 
 /* ----------------------------------------------------------------

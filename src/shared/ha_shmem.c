@@ -165,6 +165,7 @@ init_policy(void)
 	pg_atomic_init_u64(&pgraft_ha_shared->wal_asked_at, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->fault, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->unreached, 0);
+	pg_atomic_init_u32(&pgraft_ha_shared->lacked_space, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->requests_keepalive, 0);
 	pg_atomic_init_u64(&pgraft_ha_shared->silent_standbys, 0);
 	pg_atomic_init_u32(&pgraft_ha_shared->standbys_late, 0);

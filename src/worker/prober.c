@@ -19,14 +19,12 @@
  */
 #include "postgres.h"
 
-#include <dirent.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <pthread.h>
 #include <sys/socket.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "pgraft/settings.h"
@@ -41,7 +39,6 @@
 #define RESOLVE_MS 30000		/* a host name is looked up again */
 #define RESOLVE_MISSED_MS 2000	/* sooner if its port does not answer */
 #define MAX_ADDRESSES 4			/* of one host name */
-#define FULL_BYTES (1024 * 1024)
 
 typedef struct Target
 {
@@ -69,8 +66,6 @@ static void *run(void *arg);
 static void run_round(Probe *probes, int wait_ms);
 static void resolve(Probe *probe, raft_time now);
 static int	begin_connecting(Probe *probe, const struct addrinfo *address);
-static bool has_full_disk(void);
-static bool is_full(const char *path);
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t wake;
@@ -182,8 +177,8 @@ run(void *arg)
 		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
 			probes[i].target = targets[i];
 		pthread_mutex_unlock(&lock);
-		full = pgraft_ha_mode && has_full_disk();
-		consensus_full = pgraft_ha_mode && is_full(consensus_directory);
+		full = pgraft_ha_mode && pgraft_has_full_disk();
+		consensus_full = pgraft_ha_mode && pgraft_disk_is_full(consensus_directory);
 		run_round(probes, Max(LEAST_WAIT_MS, pgraft_election_timeout / 2));
 		pthread_mutex_lock(&lock);
 		full_since = !full ? 0 : full_since != 0 ? full_since : began;
@@ -294,34 +289,4 @@ begin_connecting(Probe *probe, const struct addrinfo *address)
 		return fd;
 	close(fd);
 	return -1;
-}
-
-static bool
-has_full_disk(void)
-{
-	DIR		   *directory = opendir("pg_tblspc");
-	bool		full = is_full("base") || is_full("pg_wal");
-	const struct dirent *entry;
-
-	while (directory != NULL && (entry = readdir(directory)) != NULL)
-	{
-		char		path[MAXPGPATH];
-
-		snprintf(path, sizeof(path), "pg_tblspc/%s", entry->d_name);
-		full = full || (entry->d_name[0] != '.' && is_full(path));
-	}
-	if (directory != NULL)
-		closedir(directory);
-	return full;
-}
-
-/* Some file systems count no inodes, or no blocks. */
-static bool
-is_full(const char *path)
-{
-	struct statvfs disk;
-
-	return statvfs(path, &disk) == 0 &&
-		((disk.f_blocks > 0 && (uint64) disk.f_bavail * disk.f_frsize < FULL_BYTES) ||
-		 (disk.f_files > 0 && disk.f_favail == 0));
 }
