@@ -22,6 +22,7 @@
 
 #include "datatype/timestamp.h"
 #include "pgraft/advice.h"
+#include "pgraft/clocks.h"
 #include "pgraft/net.h"
 #include "pgraft/raft.h"
 #include "pgraft/storage.h"
@@ -133,6 +134,7 @@ typedef struct PgraftMembers
 {
 	int			n_members;
 	PgraftMemberStatus members[RAFT_MAX_MEMBERS];
+	PgraftClocks clocks;
 } PgraftMembers;
 
 /* Copies the status block consistently, without a lock.  Any backend may call it. */
@@ -155,6 +157,17 @@ extern bool pgraft_status_is_leader(void);
 
 /* Returns the applied index without copying the status. */
 extern uint64 pgraft_status_applied_index(void);
+
+/* ---- cluster_date.c ---- */
+
+/*
+ * Returns the date of the members' majority, in microseconds since the Unix epoch.  If nobody can tell whose
+ * clock is right, it is that of the slowest.
+ */
+extern int64 pgraft_cluster_date(void);
+
+/* Returns the same by a comparison that the caller has. */
+extern int64 pgraft_date_by(const PgraftClocks *clocks);
 
 /* ---- resilience.c ---- */
 

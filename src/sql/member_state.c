@@ -57,6 +57,8 @@
  *
  * SHOW pgraft.current_cluster has the number of the cluster in which this server takes part, in any mode.
  *
+ * SHOW pgraft.cluster_time has pgraft_cluster_date() in seconds.
+ *
  * SHOW pgraft.system_identifier has that of the cluster's data, which a witness does not have.
  *
  * SHOW pgraft.member_tags has the tags of all members that have any, as a JSON object with
@@ -105,6 +107,7 @@ static const char *show_member_clones(void);
 static const char *show_pending_restarts(void);
 static const char *show_system_identifier(void);
 static const char *show_current_cluster(void);
+static const char *show_cluster_time(void);
 static uint64 primary_of(const PgraftHaDocument *document, const PgraftHaLocal *local);
 static bool receives_wal(const PgraftHaDocument *document);
 static TimeLineID checkpoint_timeline(void);
@@ -123,6 +126,7 @@ static char *member_clones = NULL;
 static char *pending_restarts = NULL;
 static char *system_identifier = NULL;
 static char *current_cluster = NULL;
+static char *cluster_time = NULL;
 
 void
 pgraft_ha_define_member_state(void)
@@ -176,6 +180,19 @@ pgraft_ha_define_member_state(void)
 							   "",
 							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
 							   NULL, NULL, show_current_cluster);
+	DefineCustomStringVariable("pgraft.cluster_time",
+							   "Shows the Unix time by the clocks of the members' majority.",
+							   NULL,
+							   &cluster_time,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_cluster_time);
+}
+
+static const char *
+show_cluster_time(void)
+{
+	return pgraft_shared != NULL ? psprintf(INT64_FORMAT, pgraft_cluster_date() / 1000000) : "";
 }
 
 static const char *
