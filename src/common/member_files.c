@@ -57,6 +57,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"maintenance", 0,
 		"Marks a member in maintenance."
 	},
+	[PGRAFT_FILE_CLOCK_PERIODS] = {
+		"clock_periods", 0,
+		"The periods in which the clock of a primary was wrong, for a restore that finds no primary."
+	},
 	[PGRAFT_FILE_SOURCE] = {
 		"source", 0,
 		"The timeline of a standby cluster, and the hosts that it follows."

@@ -501,6 +501,7 @@ update_files(void)
 		write_hosts_file();
 		pgraft_ha_watch_hba();
 		pgraft_ha_watch_includes();
+		pgraft_ha_copy_clock_periods();
 		failed_at = 0;
 	}
 	PG_CATCH();

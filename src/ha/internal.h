@@ -285,6 +285,10 @@ extern bool pgraft_ha_is_set_manually(const char *name);
 /* After a reload, saves the configuration if it is complete, and otherwise logs what it has lost. */
 extern void pgraft_ha_watch_includes(void);
 
+/* ---- clock_periods.c ---- */
+/* Updates this member's copy of the periods with a wrong clock.  Can raise an error. */
+extern void pgraft_ha_copy_clock_periods(void);
+
 /* ---- cluster_conf.c ---- */
 /* Applies the cluster's shared settings to this server.  Called in each turn. */
 extern void pgraft_ha_watch_settings(const PgraftHaDocument *document);

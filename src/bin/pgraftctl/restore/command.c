@@ -29,6 +29,7 @@
 static int	run_restore(CtlOptions *options);
 static int	restore_backup(CtlOptions *options, const CtlIdentity *identity);
 static int	accept_restored(const CtlOptions *options, const CtlIdentity *identity);
+static void check_target_time(const CtlOptions *options, const CtlIdentity *identity);
 static bool may_miss_timeline(const char *data_directory);
 static bool make_ready(const CtlOptions *options, const CtlIdentity *identity, bool has_target);
 static int	take_over(const CtlOptions *options);
@@ -121,6 +122,8 @@ accept_restored(const CtlOptions *options, const CtlIdentity *identity)
 		abandoned = ctl_find_abandoned_timelines(directory);
 	if (abandoned != NULL && !may_miss_timeline(directory))
 		ctl_warn_of_abandoned_timelines(abandoned);
+	if (timeline == 0)
+		check_target_time(options, identity);
 	ctl_warn_of_slots_at_restore(directory);
 	ctl_exit_unless(ctl_confirm_local(options, "All members will continue with the data of {server}, and lose what is newer.  Continue?") &&
 					ctl_flush_data(directory) &&
@@ -137,6 +140,22 @@ accept_restored(const CtlOptions *options, const CtlIdentity *identity)
 			pg_log_error_hint("If the target lies on timeline %s, set \"recovery_target_timeline\" to that number.", abandoned);
 	}
 	return give_up(options);
+}
+
+/* Warns if the administrator's "recovery_target_time" is in a period with a wrong clock. */
+static void
+check_target_time(const CtlOptions *options, const CtlIdentity *identity)
+{
+	const char *time = ctl_peek_setting(options->data_directory, "recovery_target_time");
+	CtlSearch	search;
+
+	if (time == NULL || time[0] == '\0')
+		return;
+	search = ctl_search_for_restore(options, identity);
+	search.seconds = CTL_ANSWER_SECONDS;
+	(void) ctl_search_primary(&search);
+	ctl_warn_of_wrong_clock(search.connection, options->data_directory, time);
+	PQfinish(search.connection);
 }
 
 /* Returns whether recovery follows the latest timeline up to a time. */

@@ -112,6 +112,7 @@ prepare(InPlace *restore, CtlRecovery *recovery)
 	if (!find_primary(restore))
 		return false;
 	primary = restore->search.connection;
+	ctl_warn_of_wrong_clock(primary, options->data_directory, ctl_given_target.time);
 	if (primary != NULL)
 	{
 		ctl_complete_target(primary, &ctl_given_target);

@@ -102,7 +102,7 @@ check_target(const CtlTarget *target)
 	if (target->time != NULL && target->seconds > time(NULL))
 	{
 		pg_log_error("the target %s is in the future", target->time);
-		pg_log_error_hint("Check its time zone.");
+		pg_log_error_hint("Check its time zone, and this machine's clock.");
 		return false;
 	}
 	return !target->is_inclusive || target->xid != 0 || target->lsn != 0 ||

@@ -306,6 +306,14 @@ extern CtlSearch ctl_search_for_restore(const CtlOptions *options, const CtlIden
  */
 extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds);
 
+/* ---- wrong_clocks.c ---- */
+
+/*
+ * Warns if a target time is in a period in which the primary's clock was wrong.  It asks `member`, or else reads
+ * the local member's files.  Each argument may be NULL.
+ */
+extern void ctl_warn_of_wrong_clock(PGconn *member, const char *data_directory, const char *time);
+
 /* ---- member_recovery.c ---- */
 
 /* Checks that the backup is of the member's database, and that the member can fetch and replay its WAL. */

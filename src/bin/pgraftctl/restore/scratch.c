@@ -82,6 +82,7 @@ run_open(CtlOptions *options)
 		return CTL_USAGE;
 	ctl_exit_unless(check_directory(directory));
 	cluster = ctl_prepare_local_cluster(options);
+	ctl_warn_of_wrong_clock(cluster.connection, cluster.directory, ctl_given_target.time);
 	PQfinish(cluster.connection);
 
 	/* a server that the options name has chosen the program already */
