@@ -19,11 +19,15 @@
 
 #include "datatype/timestamp.h"
 
+#include "pgraft/clocks.h"
 #include "pgraft/restore_test_keys.h"
 
 #include "cluster/cluster.h"
 #include "repository/repository.h"
 #include "util/spawn.h"
+
+/* A clock that is less ahead hardly shortens a retention, which counts days. */
+#define FAST_SECONDS (10 * SECS_PER_MINUTE)
 
 /* Returns the proven backups while tests are scheduled, and the last proof is not overdue. */
 #define READ_PROVEN \
@@ -48,6 +52,7 @@ typedef struct Retention
 static Retention read_retention(PGconn *primary, const CtlStanza *stanza, int repository);
 static CtlExpiry expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention,
 						const CtlPrimaryWal *wal, bool is_trusted);
+static bool has_fast_clock(PGconn *primary);
 static bool has_failed_verification(const Retention *retention, const CtlPrimaryWal *wal);
 static CtlExpiry expire_one_by_one(const Retention *retention);
 static bool apply_retention(int repository);
@@ -146,6 +151,8 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 	int			n_expiring = retention->n_surplus - (retention->proven != NULL);
 	CtlRecoverability answer = CTL_RECOVERABLE;
 
+	if (has_fast_clock(primary))
+		return CTL_EXPIRY_HELD;
 	if (retention->has_invalid_pages)
 		return expire_one_by_one(retention);
 
@@ -167,6 +174,21 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 	pg_log_warning("keeping the older backups of repository %d, because backup %s %s", retention->repository, newest->label,
 				   answer == CTL_UNRECOVERABLE ? "is damaged or cannot be recovered up to the present" : "could not be checked");
 	return answer == CTL_UNRECOVERABLE ? CTL_EXPIRY_HELD : CTL_EXPIRY_FAILED;
+}
+
+/* Returns true after a warning if this machine's clock would make backups look older than they are. */
+static bool
+has_fast_clock(PGconn *primary)
+{
+	const char *shown = ctl_value(ctl_try_query(primary, "SELECT current_setting('pgraft.cluster_time', true)", 0, NULL, CTL_SLOW_SECONDS));
+	int64		offset = shown != NULL && shown[0] != '\0' ? time(NULL) - strtoi64(shown, NULL, 10) : 0;
+	char		words[PGRAFT_CLOCK_OFFSET_SIZE];
+
+	if (offset < FAST_SECONDS)
+		return false;
+	pg_log_warning("keeping all backups, because this machine's clock is %s the cluster's", pgraft_format_clock_offset(offset, words));
+	pg_log_warning_hint("Correct the clock that is wrong: see \"%s status\".", ctl_program());
+	return true;
 }
 
 /* Returns whether the last verification in a repository has failed. */
