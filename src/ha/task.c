@@ -79,7 +79,8 @@ pgraft_ha_watch_task(PgraftHaLocal *local)
 		else if (task.state < PGRAFT_TASK_DONE && !pgraft_task_is_open(&task, pgraft_unix_us()) &&
 				 read_task(&task) && task.state < PGRAFT_TASK_DONE)
 		{
-			strlcpy(task.reason, task.state == PGRAFT_TASK_REQUESTED ? "no program has begun the task" :
+			strlcpy(task.reason, task.state == PGRAFT_TASK_REQUESTED ?
+					"no program has begun the task in time, or the clock was set forward" :
 					"the program that carried out the task was killed", sizeof(task.reason));
 			task.state = PGRAFT_TASK_FAILED;
 		}

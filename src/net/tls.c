@@ -412,8 +412,11 @@ failed(PgraftConn *conn, int result, const char *what)
 		outcome != X509_V_OK)
 	{
 		ERR_clear_error();
-		snprintf(conn->reason, sizeof(conn->reason), "certificate verify failed: %s",
-				 X509_verify_cert_error_string(outcome));
+		snprintf(conn->reason, sizeof(conn->reason), "certificate verify failed: %s%s",
+				 X509_verify_cert_error_string(outcome),
+				 outcome == X509_V_ERR_CERT_HAS_EXPIRED || outcome == X509_V_ERR_CERT_NOT_YET_VALID ||
+				 outcome == X509_V_ERR_CRL_HAS_EXPIRED || outcome == X509_V_ERR_CRL_NOT_YET_VALID ?
+				 ", by this machine's clock" : "");
 	}
 	else
 		snprintf(conn->reason, sizeof(conn->reason), "%s: %s", what, pgraft_tls_queued_error());

@@ -347,7 +347,10 @@ check_dates(const Verification *verification, PgraftError *error)
 		pgraft_error(error, PGRAFT_ERR_CONFIG, "certificate file \"%s\" %s: the certificate of %s\"%s\" is valid %s %s",
 					 verification->certificate_file, expired ? "has expired" : "is not yet valid", i > 0 ? "CA " : "",
 					 pgraft_verify_label(X509_get_subject_name(link), label), expired ? "until" : "from", date);
-		pgraft_error_hint(error, expired ? "Renew that certificate." : "Check this machine's clock, or wait until then.");
+		limit = (time_t) now;
+		strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S UTC", gmtime_r(&limit, &fields));
+		pgraft_error_hint(error, expired ? "Renew that certificate, unless this machine's clock was wrong when it showed %s." :
+						  "Check this machine's clock, which showed %s, or wait until then.", date);
 		return expired ? PGRAFT_TLS_EXPIRED : PGRAFT_TLS_NOT_YET_VALID;
 	}
 	return PGRAFT_TLS_FINE;
