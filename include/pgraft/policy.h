@@ -32,6 +32,7 @@
 #define PGRAFT_POLICY_H
 
 #include "pgraft/advice.h"
+#include "pgraft/clocks.h"
 #include "pgraft/removal.h"
 #include "pgraft/repair_policy.h"
 #include "pgraft/takeover.h"
@@ -179,6 +180,7 @@ typedef struct PgraftPolicyInput
 								 * before `clock` */
 	raft_time	clock;			/* the engine's clock, read for this step */
 	int64		date;			/* microseconds since the Unix epoch */
+	const PgraftClocks *clocks; /* only for a schedule; NULL = `date` is right */
 	const struct raft *raft;
 	const PgraftHaDocument *document;
 	PgraftCommandReader read_command;	/* for entries that are not applied
@@ -287,6 +289,7 @@ typedef struct PgraftPolicyLeadership
 	raft_time	phase_since;	/* as observed by this member */
 	uint64		switchover;		/* serial of the running one; 0 = none */
 	raft_time	switchover_since;
+	raft_time	schedule_ahead_at;	/* when a scheduled time had last not come */
 	uint32		backoff_steps;
 	raft_time	backoff_since;
 	raft_time	transferred_at;

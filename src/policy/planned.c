@@ -29,6 +29,8 @@ static bool replays_archive(const Step *step);
 static bool decide_lag(Step *step);
 static bool expects_more_reports(const Step *step);
 static bool decide_schedule(Step *step);
+static int64 time_to_schedule(const Step *step, bool by_fastest_clock);
+static const char *why_too_late(const Step *step);
 static bool decide_switchover(Step *step);
 static raft_time abort_at(const Step *step, raft_id target, raft_time bound);
 static bool decide_forget(Step *step);
@@ -126,7 +128,7 @@ expects_more_reports(const Step *step)
 /*
  * Proposes the scheduled SWITCHOVER when its time has come.  Proposes CANCEL_SCHEDULE instead if
  * the cluster is paused, the document would refuse it, or it is so late that nobody expects it.
- * Returns whether it proposed either.
+ * Returns whether it proposed either.  If nobody can tell whose clock is right, it must be in time by each.
  */
 static bool
 decide_schedule(Step *step)
@@ -135,11 +137,16 @@ decide_schedule(Step *step)
 	PgraftHaCommand *command = &step->out->command;
 	PgraftHaDocument copy;
 	const char *why = "the cluster is paused";
-	int64		wait = document->scheduled_at - step->in->date;
+	int64		wait;
 
-	if (document->scheduled_at == 0 ||
-		(wait > 0 && !pgraft_policy_is_due(step, step->now + (raft_time) (wait / 1000 + 1))))
+	if (document->scheduled_at == 0 || (step->in->clocks != NULL && step->in->clocks->is_awaited))
 		return false;
+	wait = time_to_schedule(step, false);
+	if (wait > 0 && !pgraft_policy_is_due(step, step->now + (raft_time) (wait / 1000 + 1)))
+	{
+		step->policy->leading.schedule_ahead_at = step->now;
+		return false;
+	}
 	command->kind = PGRAFT_HA_SWITCHOVER;
 	command->member = document->scheduled_target;
 	command->as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
@@ -147,14 +154,41 @@ decide_schedule(Step *step)
 	command->as.switchover.is_scheduled = true;
 	command->as.switchover.kind = document->scheduled_kind;
 	copy = *document;
-	if (wait < -(int64) SCHEDULE_LATE_MS * 1000)
-		why = "the cluster had no leader at the scheduled time";
+	if (time_to_schedule(step, true) < -(int64) SCHEDULE_LATE_MS * 1000)
+		why = why_too_late(step);
 	else if (!document->paused && pgraft_ha_document_apply(&copy, command, &why) == PGRAFT_HA_DONE)
 		return true;
 	command->kind = PGRAFT_HA_CANCEL_SCHEDULE;
 	memset(&command->as, 0, sizeof(command->as));
 	strlcpy(command->as.cancel_schedule.reason, why, PGRAFT_HA_REASON_SIZE);
 	return true;
+}
+
+/* Returns the microseconds until the scheduled time, by the slowest or the fastest clock that may be right. */
+static int64
+time_to_schedule(const Step *step, bool by_fastest_clock)
+{
+	const PgraftPolicyInput *in = step->in;
+
+	if (in->clocks == NULL || in->clocks->compared_at == 0)
+		return step->document->scheduled_at - in->date;
+	return step->document->scheduled_at -
+		pgraft_clock_date(by_fastest_clock ? in->clocks->latest : in->clocks->earliest, in->boottime, in->date);
+}
+
+/* Returns the reason why the scheduled time has passed. */
+static const char *
+why_too_late(const Step *step)
+{
+	const PgraftClocks *clocks = step->in->clocks;
+	raft_time	ahead_at = step->policy->leading.schedule_ahead_at;
+
+	if (clocks != NULL && clocks->latest - clocks->earliest > PGRAFT_CLOCK_TOLERANCE_MS)
+		return "the members' clocks differ, and no majority shows which is right";
+	if (ahead_at != 0 && step->now < ahead_at + SCHEDULE_LATE_MS)
+		return "the clock was set forward past the scheduled time";
+	return clocks == NULL || clocks->has_majority ? "the cluster had no leader at the scheduled time" :
+		"the cluster had no leader at the scheduled time, or the leader's clock is ahead";
 }
 
 /*

@@ -63,6 +63,7 @@ static bool can_take_over(const PgraftHaMember *member);
 static bool is_better_target(const PgraftHaDocument *document, const PgraftHaMember *a,
 							 const PgraftHaMember *b);
 static char *list_sites(const PgraftHaDocument *document);
+static void warn_of_own_clock(int64 cluster_date);
 static int64 unix_of_timestamp(TimestampTz moment);
 
 static bool allow_unfit = false;
@@ -284,6 +285,8 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 	{
 		TimestampTz at = PG_GETARG_TIMESTAMPTZ(1);
 
+		command.time = pgraft_cluster_date();
+		warn_of_own_clock(command.time);
 		if (TIMESTAMP_NOT_FINITE(at) || unix_of_timestamp(at) <= command.time)
 			ereport(ERROR,
 					(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
@@ -312,6 +315,19 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 
 	/* on the old primary the session ends here, with its server's demotion */
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
+}
+
+/* Warns if this server's now() is not the date by which a schedule is carried out. */
+static void
+warn_of_own_clock(int64 cluster_date)
+{
+	int64		offset = pgraft_unix_us() - cluster_date;
+	char		words[PGRAFT_CLOCK_OFFSET_SIZE];
+
+	if (llabs(offset) > PGRAFT_CLOCK_TOLERANCE_MS * 1000LL)
+		ereport(WARNING,
+				(errmsg("the clock of this server is %s the cluster's", pgraft_format_clock_offset(offset / USECS_PER_SEC, words)),
+				 errdetail("A schedule follows the clocks of the other members, so a time that is based on now() is wrong by that much.")));
 }
 
 /* Returns the best target of a switchover at a site, or the primary if it is there. */

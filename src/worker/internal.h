@@ -72,6 +72,7 @@ typedef struct PgraftPeerContact
 	char		release[PGRAFT_RELEASE_SIZE];	/* the same */
 	raft_time	election_timeout;	/* as it has said last; 0 = it has not */
 	PgraftReleaseState release_state;	/* of that process */
+	PgraftClockSample clock;
 } PgraftPeerContact;
 
 typedef struct PgraftNode
@@ -100,6 +101,7 @@ typedef struct PgraftNode
 								 * since */
 	bool		is_provisional; /* its cluster may yield: see provisional.c */
 	PgraftStreak streak;		/* by pgraft_boottime_us(), in ms */
+	PgraftClocks clocks;
 	bool		lost;			/* the directory is missing: see lost.c */
 	uint64		lost_cluster;	/* blank: whose data this server has; 0 = not
 								 * known */
@@ -577,6 +579,14 @@ extern void pgraft_format_version_step(PgraftNode *node);
 
 /* Sets the error for an entry or a snapshot that a newer release wrote. */
 extern void pgraft_format_version_error(PgraftError *error, const char *what, raft_index index);
+
+/* ---- clocks.c ---- */
+
+/* Takes the date of a peer.  This is the network's callback "peer_date". */
+extern void pgraft_clocks_hear(void *context, raft_id peer, raft_time date, raft_time since);
+
+/* Compares the members' clocks when that is due.  The leader also records a wrong clock of the primary. */
+extern void pgraft_clocks_step(PgraftNode *node);
 
 /* ---- expire.c ---- */
 

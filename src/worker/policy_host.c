@@ -105,6 +105,7 @@ observe(PgraftNode *node)
 	input.boottime = pgraft_boottime_us();
 	input.clock = pgraft_monotonic_ms();
 	input.date = pgraft_unix_us();
+	input.clocks = &node->clocks;
 	input.raft = node->raft;
 	input.document = pgraft_ha_state_document();
 	input.read_command = pgraft_read_ha_command;

@@ -142,7 +142,7 @@ observe_request(const PgraftNode *node, const PgraftHaDocument *document)
 	{
 		int64		begin = document->scheduled_at - (int64) PGRAFT_PREWARM_WAIT_MS * 1000;
 
-		own->request = pgraft_unix_us() >= begin ? (uint64) begin : 0;
+		own->request = pgraft_date_by(&node->clocks) >= begin ? (uint64) begin : 0;
 		own->target = document->scheduled_target;
 	}
 }

@@ -234,6 +234,7 @@ publish_members(PgraftNode *node)
 
 	node->members_published = node->now;
 	members.n_members = 0;
+	members.clocks = node->clocks;
 	if (node->raft != NULL)
 	{
 		const struct raft_config *config = raft_get_config(node->raft);

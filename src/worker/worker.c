@@ -177,6 +177,7 @@ run_turn(void)
 	do
 	{
 		pgraft_turn_updates(&node);
+		pgraft_clocks_step(&node);
 
 		/* a new leader whose primary is lost acts in the turn that elected it */
 		pgraft_ha_step(&node);
