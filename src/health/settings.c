@@ -16,8 +16,6 @@
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
@@ -100,19 +98,10 @@ find_difference(HealthContext *context, const PgraftHaSetting *setting)
 static const char *
 advise_value(const HealthContext *context, const char *name, int most)
 {
-	ConfigVariable *first = NULL;
-	ConfigVariable *last = NULL;
-	const ConfigVariable *item;
-	bool		is_shared = false;
 	int			value = most;
+	bool		is_shared = pgraft_read_shared_integer(name, &value);
 	int			i;
 
-	if (access(PGRAFT_CLUSTER_CONF, F_OK) == 0)
-		(void) ParseConfigFile(PGRAFT_CLUSTER_CONF, false, NULL, 0, 0, DEBUG1, &first, &last);
-	for (item = first; item != NULL; item = item->next)
-		if (!item->ignore && pg_strcasecmp(item->name, name) == 0)
-			is_shared = parse_int(item->value, &value, 0, NULL);
-	FreeConfigVariables(first);
 	for (i = 0; is_shared && i < context->document.n_members; i++)
 		if (pgraft_health_problems_of(context, context->document.members[i].id)->has[PGRAFT_CODE_RESTART])
 			return "";
@@ -163,7 +152,9 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 		if (strcmp(next, NUMBER(settings[i].own)) != 0)
 			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name,
 				 NUMBER(settings[i].own),
-				 psprintf(".  After the next restart it will be %s", next));
+				 psprintf(", because a standby keeps its primary's value.  It is set to %s", next))->hint =
+				psprintf("To lower it on all members, finish all prepared transactions, and run "
+						 "\"pgraftctl config set %s=%s --restart\".", settings[i].name, next);
 	}
 }
 

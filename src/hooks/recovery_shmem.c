@@ -20,6 +20,11 @@
  *									shutdown of a primary nothing remains to be replayed, and
  *									the configured value applies at once.
  *
+ * A raised setting would pass from each primary to its successor, and could never be lowered.  So a
+ * standby that was stopped cleanly starts with a lower value if that is the cluster's shared setting.
+ * It takes the primary's value only if it runs short.  Any other lower value may be an oversight, which
+ * must not fail PREPARE TRANSACTION after a failover.
+ *
  * For PostgreSQL's comparison at the start, the copy of pg_control in shared memory has the
  * lower value of each pair.  The true values are restored afterwards.  The comparison at a
  * change of the primary's settings is skipped.
@@ -67,6 +72,7 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "pgraft/cluster_settings.h"
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
@@ -101,6 +107,8 @@ static int	set_prepared = 0;
 static int	set_locks = 0;
 static RecoveryShmem recovery_shmem;
 static int	times_doubled = 0;
+static int	outdated_prepared = 0;	/* the primary's value, if the shared
+									 * setting has been lowered; else 0 */
 
 /* in the startup process */
 static emit_log_hook_type previous_log_hook = NULL;
@@ -126,13 +134,19 @@ pgraft_ha_request_recovery_shmem(bool short_of_recovery_shmem)
 	bool		good;
 	ControlFileData *control = get_controlfile(DataDir, &good);
 	RecoveryShmem needed;
+	int			shared;
 
 	if (set_backends == 0)
 	{
 		set_backends = Min(MaxBackends + PGRAFT_HA_SPARE_SENDERS, (int) MAX_BACKENDS);
 		set_prepared = max_prepared_xacts;
 		set_locks = max_locks_per_xact;
+		if (control->state == DB_SHUTDOWNED_IN_RECOVERY && set_prepared < control->max_prepared_xacts &&
+			pgraft_read_shared_integer("max_prepared_transactions", &shared) && shared == set_prepared)
+			outdated_prepared = control->max_prepared_xacts;
 	}
+	if (short_of_recovery_shmem)
+		outdated_prepared = 0;
 	read_needed(control, &needed);
 	pfree(control);
 
@@ -165,7 +179,7 @@ read_needed(const ControlFileData *control, RecoveryShmem *needed)
 	needed->backends = (int64) control->MaxConnections + control->max_worker_processes +
 		control->max_wal_senders + others;
 	needed->prepared = count_prepared_files();
-	if (control->state != DB_SHUTDOWNED)
+	if (control->state != DB_SHUTDOWNED && control->max_prepared_xacts > outdated_prepared)
 		needed->prepared = Max(needed->prepared, control->max_prepared_xacts);
 	needed->locks = control->max_locks_per_xact * (needed->backends + needed->prepared);
 }
@@ -308,7 +322,7 @@ redo_xlog(XLogReaderState *record)
 	EnableHotStandby = false;
 	original.rm_redo(record);
 	EnableHotStandby = hot_standby;
-	pgraft_ha_shared->may_be_short = change.max_prepared_xacts > max_prepared_xacts;
+	pgraft_ha_shared->may_be_short = change.max_prepared_xacts > Max(max_prepared_xacts, outdated_prepared);
 }
 
 /*

@@ -60,6 +60,22 @@ static int	number_of(const ConfigVariable *items, const char *name);
  * ----------------------------------------------------------------
  */
 
+bool
+pgraft_read_shared_integer(const char *name, int *value)
+{
+	ConfigVariable *first = NULL;
+	ConfigVariable *last = NULL;
+	bool		is_shared = false;
+
+	if (access(PGRAFT_CLUSTER_CONF, F_OK) == 0)
+		(void) ParseConfigFile(PGRAFT_CLUSTER_CONF, false, NULL, 0, 0, DEBUG1, &first, &last);
+	for (const ConfigVariable *item = first; item != NULL; item = item->next)
+		if (!item->ignore && pg_strcasecmp(item->name, name) == 0)
+			is_shared = parse_int(item->value, value, 0, NULL);
+	FreeConfigVariables(first);
+	return is_shared;
+}
+
 ConfigVariable *
 pgraft_parse_settings(const char *text)
 {

@@ -32,6 +32,7 @@
  */
 #include "postgres.h"
 
+#include "access/twophase.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 
@@ -326,12 +327,16 @@ describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t 
 	/* whoever waits for this server may need the turn next */
 	bool		is_returning = request.id == 0 && has_turn();
 
+	/* PostgreSQL notices that only at a reload (src/hooks/recovery_shmem.c) */
+	bool		is_raised = max_prepared_xacts > atoi(GetConfigOptionResetString("max_prepared_transactions"));
+
 	if (request.id != 0 && request.id != task.id)
 		task = (PgraftTask) {.id = request.id, .kind = request.kind};
 	else if (pgraft_current_leader(node) != 0 && awaits_announcement(local))
 		task.state = PGRAFT_TASK_BEGUN;
 	pgraft_task_format(&task, line);
-	snprintf(text, size, "%d %d %s", works(local) && !is_returning, pgraft_has_pending_restart(), line);
+	snprintf(text, size, "%d %d %s", works(local) && !is_returning,
+			 pgraft_has_pending_restart() || is_raised, line);
 }
 
 /*

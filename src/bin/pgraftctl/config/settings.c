@@ -557,7 +557,8 @@ finish(const CtlOptions *options, const CtlSettings *changes, const CtlMember *m
 		bool		is_intact = members[i].answers && !report_lost_settings(&members[i]);
 		char	   *names = !is_intact ? NULL :
 			ctl_value(ctl_try_query(members[i].connection, "SELECT string_agg(name, ', ' ORDER BY name) FROM pg_settings"
-									" WHERE pending_restart AND source NOT IN ('override', 'command line')", 0, NULL, CTL_SLOW_SECONDS));
+									" WHERE pending_restart AND source NOT IN ('override', 'command line')"
+									" OR name = 'max_prepared_transactions' AND setting <> reset_val", 0, NULL, CTL_SLOW_SECONDS));
 
 		if (names != NULL)
 		{

@@ -52,6 +52,7 @@ typedef struct Member
 	char	   *id;
 	char	   *synchronous;	/* commits counted it at the beginning: "t" */
 	bool		done;
+	bool		is_restarted;
 } Member;
 
 typedef enum Request
@@ -83,6 +84,9 @@ static int	report_timeout(PGconn *connection, const CtlOptions *options, const c
 						   const char *progress);
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
+static bool has_pending_restart(PGconn *connection, const char *id);
+static void report_still_pending(PGconn *connection, const CtlOptions *options, const char *id,
+								 enum pg_log_level level);
 static char *wait_for_primary(PGconn *connection, const CtlOptions *options);
 static void switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
@@ -526,7 +530,6 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 	for (;;)
 	{
 		char	   *primary;
-		char	   *pending;
 		Member	   *next;
 		int			i;
 
@@ -541,9 +544,7 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 			continue;
 
 		/* it has answered once above, so it has processed any earlier reload */
-		pending = only_pending ?
-			read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", next->id) : "t";
-		next->done = pending[0] != 't';
+		next->done = only_pending && !has_pending_restart(connection, next->id);
 		if (next->done)
 			printf("Member %s needs no restart.\n", next->id);
 		else if (strcmp(next->id, primary) == 0)
@@ -552,10 +553,36 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		{
 			ctl_progress("Restarting member %s ...\n", next->id);
 			give_task(connection, options, REQUEST_RESTART, next->id, next->synchronous);
-			next->done = true;
+			next->done = next->is_restarted = true;
 		}
 	}
+	for (int i = 0; i < n; i++)
+		if (members[i].is_restarted && !was_removed(connection, members[i].id) &&
+			has_pending_restart(connection, members[i].id))
+		{
+			report_still_pending(connection, options, members[i].id, only_pending ? PG_LOG_ERROR : PG_LOG_WARNING);
+			ctl_exit_unless(!only_pending);
+			return;
+		}
 	printf("Done: there are no more members to restart.\n");
+}
+
+static bool
+has_pending_restart(PGconn *connection, const char *id)
+{
+	return read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", id)[0] == 't';
+}
+
+/* Reports a member whose restart has not applied all its settings. */
+static void
+report_still_pending(PGconn *connection, const CtlOptions *options, const char *id, enum pg_log_level level)
+{
+	char	   *value = read_text(connection, "SELECT reset_val FROM pg_settings WHERE name = $1", "max_prepared_transactions");
+
+	ctl_log(level, PG_LOG_PRIMARY, "member %s was restarted, but a setting is still not in effect there", id);
+	ctl_log(level, PG_LOG_DETAIL, "A standby keeps the primary's \"max_prepared_transactions\", unless a lower value is shared and suffices.  A server's command line overrides any setting.");
+	ctl_log(level, PG_LOG_HINT, "\"pgraftctl status\" on that member names the setting.  To lower \"max_prepared_transactions\", finish all prepared transactions, and run \"%s\".",
+			ctl_command(options, psprintf("config set max_prepared_transactions=%s --restart", value)));
 }
 
 /*
