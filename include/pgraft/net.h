@@ -81,8 +81,8 @@ typedef struct PgraftNetOptions
 	size_t		max_queue_bytes;	/* per connection; beyond it sends are
 									 * dropped (Raft repeats them) and counted */
 	int			max_pending;	/* connections not yet past HELLO; 32 */
-	raft_time	handshake_timeout_ms;	/* from accept/connect to HELLO done;
-										 * 5000 */
+	raft_time	handshake_timeout_ms;	/* from accept/connect to HELLO done */
+	raft_time	least_silence_ms;	/* a shorter silence ends no connection */
 	raft_time	reconnect_max_ms;	/* back-off cap, jittered; 1000 */
 	raft_time	ping_interval_ms;	/* for RTT and dead peers; 1000 */
 	unsigned int tcp_user_timeout_ms;	/* 0 = system default */
@@ -313,5 +313,12 @@ typedef enum PgraftProbe
  * socket.
  */
 extern PgraftProbe pgraft_probe_postgres(const char *host, unsigned int port, int timeout_ms);
+
+/*
+ * Probes all addresses of a host name at once, and stores the first that accepts a connection.  Returns false
+ * if none does within half a second, and at once unless the name has several.
+ */
+extern bool pgraft_find_address(const char *host, unsigned int port,
+								char address[PGRAFT_NUMERIC_ADDRESS_SIZE]);
 
 #endif							/* PGRAFT_NET_H */

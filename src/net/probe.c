@@ -24,6 +24,10 @@
 
 #include "pgraft/net.h"
 
+#define MAX_ADDRESSES 8
+#define FIND_MS 500
+
+static int	begin_connecting(const struct addrinfo *address);
 static PgraftProbe probe_address(int family, const struct sockaddr *address, socklen_t length,
 								 int timeout_ms);
 
@@ -60,6 +64,55 @@ pgraft_probe_postgres(const char *host, unsigned int port, int timeout_ms)
 	}
 	freeaddrinfo(list);
 	return found;
+}
+
+bool
+pgraft_find_address(const char *host, unsigned int port, char address[PGRAFT_NUMERIC_ADDRESS_SIZE])
+{
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV};
+	struct addrinfo *list;
+	const struct addrinfo *one;
+	int			sockets[MAX_ADDRESSES];
+	char		service[16];
+	int			wait_ms = FIND_MS;
+	bool		is_found = false;
+	int			n = 0;
+
+	snprintf(service, sizeof(service), "%u", port);
+	if (host[0] == '/' || host[0] == '@' || getaddrinfo(host, service, &hints, &list) != 0)
+		return false;
+	for (one = list; one != NULL && list->ai_next != NULL && n < MAX_ADDRESSES; one = one->ai_next)
+		sockets[n++] = begin_connecting(one);
+	one = list;
+	for (int i = 0; i < n; i++, one = one->ai_next)
+	{
+		struct pollfd waits = {.fd = sockets[i], .events = POLLOUT};
+
+		if (sockets[i] < 0)
+			continue;
+
+		/* after one timeout, all addresses have had their time */
+		if (!is_found && poll(&waits, 1, wait_ms) == 0)
+			wait_ms = 0;
+		if (waits.revents == POLLOUT)
+			is_found = getnameinfo(one->ai_addr, one->ai_addrlen, address, PGRAFT_NUMERIC_ADDRESS_SIZE,
+								   NULL, 0, NI_NUMERICHOST) == 0;
+		close(sockets[i]);
+	}
+	freeaddrinfo(list);
+	return is_found;
+}
+
+/* Returns the socket, or -1. */
+static int
+begin_connecting(const struct addrinfo *address)
+{
+	int			fd = socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0 || connect(fd, address->ai_addr, address->ai_addrlen) == 0 || errno == EINPROGRESS)
+		return fd;
+	close(fd);
+	return -1;
 }
 
 static PgraftProbe

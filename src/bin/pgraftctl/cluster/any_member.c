@@ -22,7 +22,7 @@
 #include "pgraft/admission.h"
 #include "pgraft/remedies.h"
 
-#include "cluster/cluster.h"
+#include "cluster/dial.h"
 #include "cluster/release.h"
 
 #define MEMBERS \
@@ -251,9 +251,14 @@ attempt(CtlAnyMember *any, CtlQuery *question, int seconds, PGresult **result)
 	if (any->connection == NULL)
 	{
 		char	   *conninfo = psprintf("%s %s", any->login, any->endpoints[any->current]);
+		CtlDial		dial = {.seconds = seconds};
 
-		any->connection = ctl_connect_within(conninfo, seconds);
+		for (int i = 0; i < any->n_endpoints; i++)
+			ctl_dial_next(&dial, any->login, any->endpoints[i]);
+		any->connection = ctl_connect_in_turn(conninfo, &dial);
 		pg_free(conninfo);
+		for (int i = 0; i < dial.n_others; i++)
+			pg_free(dial.others[i]);
 		if (PQtransactionStatus(any->connection) == PQTRANS_IDLE &&
 			(!stays_in_cluster(any, seconds) || !learn_members(any, seconds)))
 		{

@@ -46,12 +46,6 @@ extern PGconn *ctl_connect_to_extension(const char *conninfo);
  */
 extern PGconn *ctl_connect_within(const char *conninfo, int seconds);
 
-/*
- * Begins a connection that the caller continues with PQconnectPoll(), and gives its own deadline and
- * session settings.  The string is the result of ctl_complete_conninfo().  Never returns NULL.
- */
-extern PGconn *ctl_begin_connection(const char *complete);
-
 /* Like ctl_connect_within(), for the console of PgBouncer, which takes no session settings. */
 extern PGconn *ctl_connect_to_console(const char *complete, int seconds);
 
@@ -98,6 +92,14 @@ extern char *ctl_database_conninfo(PGconn *connection, const char *name, const c
  * reason why a database could not be searched, or to NULL.
  */
 extern char *ctl_find_extension(PGconn *connection, const char **refusal);
+
+/* ---- dial.c; see also dial.h ---- */
+
+/*
+ * Begins a connection that the caller continues with PQconnectPoll(), and gives its own deadline and
+ * session settings.  The string is the result of ctl_complete_conninfo().  Never returns NULL.
+ */
+extern PGconn *ctl_begin_connection(const char *complete);
 
 /* ---- session.c ---- */
 
@@ -303,6 +305,10 @@ typedef struct CtlState
  * database than "postgres".  Prints no message, and never returns NULL: see PQstatus().
  */
 extern PGconn *ctl_connect_to_member(const char *conninfo);
+
+/* These are its parts: the time limit, and the second attempt after a connection was refused. */
+extern int	ctl_member_connect_seconds(void);
+extern PGconn *ctl_retry_for_replication(PGconn *connection, const char *conninfo);
 
 /* Like ctl_is_busy(), after ctl_connect_to_member() was refused. */
 extern bool ctl_member_is_busy(const char *conninfo);

@@ -17,13 +17,12 @@
 #include "pgraftctl.h"
 
 #include <fcntl.h>
-#include <poll.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #include "pgraft/net.h"
 
-#include "cluster/cluster.h"
+#include "cluster/dial.h"
 #include "cluster/release.h"
 #include "util/spawn.h"
 
@@ -41,16 +40,18 @@ typedef struct HeldOutput
 } HeldOutput;
 
 static PGconn *open_connection(const char *conninfo, int seconds, PGVerbosity verbosity);
-static void await_login(PGconn *connection, int64 deadline);
 static char *chosen_conninfo(const CtlOptions *options);
 static const char *first_database_of(const char *conninfo);
 static PGconn *open_with_retries(const char *conninfo, const char *first_database, bool skips_hosts);
+static bool is_unanswered(PGconn *connection);
 static PGconn *open_at_usable_host(const char *conninfo, const char *first_database);
 static char *without_tried_hosts(const char *conninfo, PGconn *connection);
 static PGconn *open_anywhere(const char *conninfo, const char *first_database);
 static const char *try_database(PGconn **best, const char *conninfo, const char *database);
 static void keep_better(PGconn **best, PGconn *other);
-static PGconn *open_blocking(const char *conninfo);
+static PGconn *open_at_first_host(const char *conninfo);
+static PGconn *dial_hosts(const char *conninfo);
+static char *with_silent_hosts_last(const char *conninfo);
 static HeldOutput hold_stderr(const char *complete);
 static char *release_stderr(HeldOutput held);
 static bool has_extension(PGconn *connection);
@@ -144,10 +145,10 @@ open_with_retries(const char *conninfo, const char *first_database, bool skips_h
 	 * The change can be over before we query the role, so one failure proves
 	 * nothing.
 	 */
-	while (PQstatus(connection) != CONNECTION_OK && !ctl_wait_is_over(&wait))
+	while (PQstatus(connection) != CONNECTION_OK && !is_unanswered(connection) && !ctl_wait_is_over(&wait))
 	{
 		bool		changes = PQparameterStatus(connection, "server_version") != NULL ||
-			ctl_ping(conninfo) == PQPING_REJECT;
+			ctl_ping(with_silent_hosts_last(conninfo)) == PQPING_REJECT;
 
 		if ((!changes && !has_spare_try) || !ctl_keep_waiting(&wait))
 			break;
@@ -158,7 +159,7 @@ open_with_retries(const char *conninfo, const char *first_database, bool skips_h
 	if (PQstatus(connection) != CONNECTION_OK)
 		ctl_relay_text(printed_by_failure);
 	if (PQstatus(connection) != CONNECTION_OK && !PQconnectionNeedsPassword(connection) &&
-		!PQconnectionUsedPassword(connection) && !ctl_wait_is_over(&wait))
+		!PQconnectionUsedPassword(connection) && !is_unanswered(connection) && !ctl_wait_is_over(&wait))
 		endpoint = ctl_endpoint_of(connection);
 	connection = report_failure(connection);
 	if (endpoint != NULL)
@@ -167,6 +168,13 @@ open_with_retries(const char *conninfo, const char *first_database, bool skips_h
 		return connection;
 	PQfinish(connection);
 	return NULL;
+}
+
+/* Returns whether the login has waited for its last host in vain. */
+static bool
+is_unanswered(PGconn *connection)
+{
+	return ctl_stays_silent(ctl_endpoint_of(connection));
 }
 
 /*
@@ -238,14 +246,14 @@ open_anywhere(const char *conninfo, const char *first_database)
 	PGresult   *names;
 
 	if (!ctl_is_conninfo(conninfo) || ctl_option_of(conninfo, "dbname") != NULL)
-		return open_blocking(conninfo);
+		return open_at_first_host(conninfo);
 	refused_login = NULL;
 	if (first_database != NULL)
 		(void) try_database(&best, conninfo, first_database);
 	(void) try_database(&best, conninfo, "postgres");
 	if (has_extension(best))
 		return best;
-	template = PQstatus(best) == CONNECTION_OK ? NULL : open_blocking(ctl_with_option(conninfo, "dbname", "template1"));
+	template = PQstatus(best) == CONNECTION_OK ? NULL : open_at_first_host(ctl_with_option(conninfo, "dbname", "template1"));
 	names = ctl_try_query(template != NULL ? template : best, "SELECT datname FROM pg_catalog.pg_database"
 						  " WHERE datallowconn AND NOT datistemplate", 0, NULL, CTL_ANSWER_SECONDS);
 	PQfinish(template);
@@ -269,8 +277,8 @@ try_database(PGconn **best, const char *conninfo, const char *database)
 
 	if (has_extension(*best))
 		return NULL;
-	other = open_blocking(ctl_with_option(conninfo, "dbname", database));
-	failure = PQstatus(other) != CONNECTION_OK ? pg_strdup(PQerrorMessage(other)) : NULL;
+	other = open_at_first_host(ctl_with_option(conninfo, "dbname", database));
+	failure = PQstatus(other) != CONNECTION_OK ? pg_strdup(ctl_reason(other)) : NULL;
 	keep_better(best, other);
 	return failure;
 }
@@ -290,26 +298,86 @@ keep_better(PGconn **best, PGconn *other)
 }
 
 /*
- * Only PQconnectdb() gives each host of a list its own connect_timeout.  It prints its warnings and the
- * server's notices itself, before a notice receiver can be set.  Those of a failed attempt are shown only
- * if no retry succeeds: a server that changes its role ends each session with a warning.
+ * Connects to the first host that answers.  libpq prints its warnings and the server's notices itself.  Those
+ * of a failed attempt are shown only if no retry succeeds: a server that changes its role ends each session
+ * with a warning.
  */
 static PGconn *
-open_blocking(const char *conninfo)
+open_at_first_host(const char *conninfo)
 {
-	const char *complete = ctl_complete_conninfo(conninfo);
-	HeldOutput	held = hold_stderr(complete);
-	PGconn	   *connection = PQconnectdb(complete);
+	HeldOutput	held = hold_stderr(ctl_complete_conninfo(conninfo));
+	PGconn	   *connection = dial_hosts(conninfo);
 	const char *printed = release_stderr(held);
 
-	if (connection == NULL)
-		pg_fatal("out of memory");
 	ctl_settle_session(connection, CTL_ANSWER_SECONDS);
 	if (PQstatus(connection) == CONNECTION_OK)
 		ctl_relay_text(printed);
 	else
 		printed_by_failure = printed;
 	return connection;
+}
+
+/*
+ * Goes through the hosts, and again with a new order after one was silent.  The first round is short, unless
+ * the user has set connect_timeout.
+ */
+static PGconn *
+dial_hosts(const char *conninfo)
+{
+	const char *complete = ctl_complete_conninfo(conninfo);
+	const char *timeout = ctl_option_of(complete, "connect_timeout");
+	bool		is_chosen = ctl_has_connect_timeout(conninfo);
+	int			seconds = is_chosen ? ctl_number_of(timeout) : CTL_SLOW_SECONDS;
+	const char *login = ctl_is_conninfo(complete) ? ctl_login(PQconninfoParse(complete, NULL), true) : "";
+	CtlDial		dial = {0};
+
+	/* libpq reports what is invalid */
+	if (timeout == NULL || timeout[strspn(timeout, " +-0123456789")] != '\0')
+		return PQconnectdb(complete);
+	for (CtlListCell *cell = ctl_endpoints_of(complete).head; cell != NULL; cell = cell->next)
+		ctl_dial_next(&dial, login, ((CtlListCell *) ctl_track_memory(cell))->text);
+	for (int round = 0;; round++)
+	{
+		const char *ordered = with_silent_hosts_last(complete);
+		PGconn	   *connection = ctl_begin_connection(ordered);
+		bool		is_short = round == 0 && dial.n_others > 1 && !is_chosen;
+
+		dial.seconds = is_short ? CTL_PROBE_SECONDS : seconds > 0 ? seconds : PG_INT32_MAX;
+		ctl_dial(connection, &dial);
+		if (!ctl_is_silent(connection) || ctl_end_requested || round >= dial.n_others ||
+			(!is_short && strcmp(ordered, with_silent_hosts_last(complete)) == 0))
+			return connection;
+		PQfinish(connection);
+	}
+}
+
+/* Returns the string with the hosts in a new order, if one of them is silent. */
+static char *
+with_silent_hosts_last(const char *conninfo)
+{
+	static const char *const keywords[] = {"host", "hostaddr", "port"};
+	CtlList		endpoints = ctl_endpoints_of(conninfo);
+	const char *lists[2][lengthof(keywords)] = {{"", "", ""}, {"", "", ""}};
+	char	   *ordered = ctl_without_option(conninfo, "load_balance_hosts");
+
+	for (CtlListCell *cell = endpoints.head; cell != NULL; cell = cell->next)
+	{
+		const char **list = lists[ctl_stays_silent(((CtlListCell *) ctl_track_memory(cell))->text)];
+
+		for (size_t i = 0; i < lengthof(keywords); i++)
+		{
+			const char *value = ctl_option_of(cell->text, keywords[i]);
+
+			list[i] = psprintf("%s,%s", list[i], value != NULL ? value : "");
+		}
+	}
+	if (lists[0][0][0] == '\0' || lists[1][0][0] == '\0')
+		return pg_strdup(conninfo);
+	for (size_t i = 0; i < lengthof(keywords); i++)
+		if (ctl_option_of(conninfo, keywords[i]) != NULL)
+			ordered = ctl_with_option(ctl_without_option(ordered, keywords[i]), keywords[i],
+									  psprintf("%s%s", lists[0][i] + 1, lists[1][i]));
+	return ordered;
 }
 
 /* A login by OAuth prints a prompt, which must not wait. */
@@ -367,6 +435,16 @@ ctl_connect_within(const char *conninfo, int seconds)
 	return open_connection(conninfo, seconds, PQERRORS_DEFAULT);
 }
 
+PGconn *
+ctl_connect_in_turn(const char *conninfo, const CtlDial *dial)
+{
+	PGconn	   *connection = ctl_begin_connection(ctl_complete_conninfo(conninfo));
+
+	ctl_dial(connection, dial);
+	ctl_settle_session(connection, dial->seconds);
+	return connection;
+}
+
 /* libpq shows the SQLSTATE of a failed login only in place of the message. */
 bool
 ctl_is_busy(const char *conninfo)
@@ -398,18 +476,8 @@ open_connection(const char *conninfo, int seconds, PGVerbosity verbosity)
 	PGconn	   *connection = ctl_begin_connection(ctl_complete_conninfo(conninfo));
 
 	(void) PQsetErrorVerbosity(connection, verbosity);
-	await_login(connection, deadline);
+	ctl_await_login(connection, seconds);
 	ctl_settle_session(connection, (int) ((deadline - ctl_now_ms()) / 1000) + 1);
-	return connection;
-}
-
-PGconn *
-ctl_begin_connection(const char *complete)
-{
-	PGconn	   *connection = PQconnectStart(complete);
-
-	if (connection == NULL)
-		pg_fatal("out of memory");
 	return connection;
 }
 
@@ -418,19 +486,8 @@ ctl_connect_to_console(const char *complete, int seconds)
 {
 	PGconn	   *connection = ctl_begin_connection(complete);
 
-	await_login(connection, ctl_deadline(seconds));
+	ctl_await_login(connection, seconds);
 	return connection;
-}
-
-static void
-await_login(PGconn *connection, int64 deadline)
-{
-	PostgresPollingStatusType status = PGRES_POLLING_WRITING;
-
-	while (PQstatus(connection) != CONNECTION_BAD && status != PGRES_POLLING_OK &&
-		   status != PGRES_POLLING_FAILED &&
-		   ctl_await_socket(connection, status == PGRES_POLLING_READING ? POLLIN : POLLOUT, deadline))
-		status = PQconnectPoll(connection);
 }
 
 PGconn *
@@ -446,7 +503,14 @@ report_failure(PGconn *connection)
 	if (PQstatus(connection) == CONNECTION_OK)
 		return connection;
 	if (ctl_is_silent(connection))
+	{
+		const char *others = PQerrorMessage(connection);
+
+		/* the last line is the beginning of a message about that server */
 		pg_log_error("the server at \"%s\", port %s, does not answer", PQhost(connection), PQport(connection));
+		if (strchr(others, '\n') != NULL)
+			pg_log_error_detail("%.*s", (int) (strrchr(others, '\n') - others), others);
+	}
 	else
 		pg_log_error("%s", PQerrorMessage(connection));
 	if (strstr(PQerrorMessage(connection), "pg_hba.conf") != NULL)

@@ -16,7 +16,7 @@
 
 #include <poll.h>
 
-#include "cluster/cluster.h"
+#include "cluster/dial.h"
 
 /* Any role may read these settings.  Release 1.6 has only the second, and only in HA mode. */
 #define CURRENT_CLUSTER \
@@ -51,7 +51,7 @@ ctl_query_current_clusters(const char *login, char *const *endpoints, int n, int
 
 	for (int i = 0; i < n; i++)
 	{
-		if (i == first)
+		if (i == first || (i < first && ctl_stays_silent(endpoints[i])))
 			continue;
 		inquiries[i].connection = ctl_begin_connection(ctl_complete_conninfo(psprintf("%s %s", login, endpoints[i])));
 		inquiries[i].events = POLLOUT;

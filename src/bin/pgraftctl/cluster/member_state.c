@@ -17,7 +17,7 @@
  */
 #include "pgraftctl.h"
 
-#include "cluster/cluster.h"
+#include "cluster/dial.h"
 
 #define CONNECT_SECONDS 5
 #define MAX_TIMEOUT_FACTOR 4
@@ -40,18 +40,29 @@ ctl_adapt_connect_timeout(bool found, bool somebody_silent)
 		timeout_factor = Min(timeout_factor * 2, MAX_TIMEOUT_FACTOR);
 }
 
+int
+ctl_member_connect_seconds(void)
+{
+	return CONNECT_SECONDS * timeout_factor;
+}
+
 PGconn *
 ctl_connect_to_member(const char *conninfo)
 {
-	PGconn	   *connection = ctl_connect_within(psprintf("dbname=postgres %s", conninfo),
-												CONNECT_SECONDS * timeout_factor);
+	return ctl_retry_for_replication(ctl_connect_within(psprintf("dbname=postgres %s", conninfo),
+														ctl_member_connect_seconds()), conninfo);
+}
+
+PGconn *
+ctl_retry_for_replication(PGconn *connection, const char *conninfo)
+{
 	PGconn	   *other;
 
 	/* one that says nothing would say nothing once more */
 	if (PQstatus(connection) == CONNECTION_OK || ctl_is_silent(connection) ||
-		ctl_end_requested)
+		ctl_stays_silent(ctl_endpoint_of(connection)) || ctl_end_requested)
 		return connection;
-	other = ctl_connect_within(psprintf("%s replication=true", conninfo), CONNECT_SECONDS * timeout_factor);
+	other = ctl_connect_within(psprintf("%s replication=true", conninfo), ctl_member_connect_seconds());
 	if (PQstatus(other) == CONNECTION_OK)
 	{
 		PQfinish(connection);

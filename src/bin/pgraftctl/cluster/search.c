@@ -34,6 +34,10 @@ typedef enum Presence
 } Presence;
 
 static void add_members(CtlSearch *search, const CtlState *state, const char *own_address);
+static bool ask_candidates(CtlSearch *search, bool is_hurried);
+static PGconn *log_in(CtlSearch *search, CtlCandidate *candidate, bool is_hurried);
+static PGconn *dial_candidate(const CtlSearch *search, const CtlCandidate *candidate, const char *conninfo,
+							  bool is_hurried);
 static Presence diagnose(CtlSearch *search, PGconn *connection, const char *conninfo);
 static const char *find_objection(CtlSearch *search, CtlCandidate *candidate, PGconn *connection);
 static bool is_primary(const CtlSearch *search, const CtlState *state);
@@ -102,6 +106,7 @@ ctl_search_from(PGconn *connection)
 	if (ctl_query_state(connection, CTL_ANSWER_SECONDS, &state) && knows_cluster(&state))
 	{
 		search.cluster = state.cluster;
+		search.observer = ctl_knows_schema(connection) ? connection : NULL;
 		add_members(&search, &state, ctl_endpoint_of(connection));
 	}
 	if (search.n_candidates == 0)
@@ -134,19 +139,35 @@ ctl_search_primary(CtlSearch *search)
 {
 	if (search->reasons == NULL)
 		search->reasons = "";
+	if ((search->n_candidates > 1 && !search->asks_all && ask_candidates(search, true)) ||
+		ask_candidates(search, false))
+		return CTL_PRIMARY_FOUND;
+	if (search->too_old.message == NULL || search->asks_all)
+		return search->doubt != NULL ? CTL_PRIMARY_IN_DOUBT : CTL_NO_PRIMARY;
+	(void) ctl_file_error(NULL, search->too_old.message, search->too_old.hint);
+	return CTL_SERVER_TOO_OLD;
+}
+
+/* Returns true if a candidate is the primary.  A hurried round leaves the silent ones for the next. */
+static bool
+ask_candidates(CtlSearch *search, bool is_hurried)
+{
 	for (int i = 0; i < search->n_candidates; i++)
 	{
 		CtlCandidate *candidate = &search->candidates[i];
 		PGconn	   *connection;
 
-		if (search->skipped != NULL && strcmp(search->skipped, candidate->address) == 0)
+		if (candidate->is_asked ||
+			(search->skipped != NULL && strcmp(search->skipped, candidate->address) == 0))
 			continue;
-		connection = ctl_log_in(search, candidate);
+		connection = log_in(search, candidate, is_hurried);
+		if (!candidate->is_asked)
+			continue;
 		if (connection != NULL && is_primary(search, &candidate->state) && !search->asks_all)
 		{
 			search->connection = connection;
 			search->primary = *candidate;
-			return CTL_PRIMARY_FOUND;
+			return true;
 		}
 		if (connection != NULL && candidate->state.primary_of > search->former.state.primary_of)
 			search->former = *candidate;
@@ -154,14 +175,18 @@ ctl_search_primary(CtlSearch *search)
 								   candidate->address, connection != NULL ? "it is not the primary" : candidate->reason);
 		PQfinish(connection);
 	}
-	if (search->too_old.message == NULL || search->asks_all)
-		return search->doubt != NULL ? CTL_PRIMARY_IN_DOUBT : CTL_NO_PRIMARY;
-	(void) ctl_file_error(NULL, search->too_old.message, search->too_old.hint);
-	return CTL_SERVER_TOO_OLD;
+	return false;
 }
 
 PGconn *
 ctl_log_in(CtlSearch *search, CtlCandidate *candidate)
+{
+	return log_in(search, candidate, false);
+}
+
+/* Like ctl_log_in().  If it is hurried and a login gets no answer, the candidate does not count as asked. */
+static PGconn *
+log_in(CtlSearch *search, CtlCandidate *candidate, bool is_hurried)
 {
 	Presence	presence = SERVER_LISTENS;
 
@@ -178,13 +203,18 @@ ctl_log_in(CtlSearch *search, CtlCandidate *candidate)
 			continue;
 		conninfo = psprintf("%s%s %s target_session_attrs=any", search->seconds != 0 ? "dbname=postgres " : "",
 							candidate->address, search->logins[i]);
-		connection = search->seconds == 0 ? ctl_connect_to_member(conninfo) :
-			ctl_connect_within(conninfo, search->seconds);
+		connection = dial_candidate(search, candidate, conninfo, is_hurried);
+		if (is_hurried && PQstatus(connection) != CONNECTION_OK && ctl_is_silent(connection))
+		{
+			PQfinish(connection);
+			return NULL;
+		}
 		reason = PQstatus(connection) == CONNECTION_OK ? find_objection(search, candidate, connection) :
 			ctl_reason(connection);
 		if (reason == NULL)
 		{
 			candidate->login = search->logins[i];
+			candidate->is_asked = true;
 			return connection;
 		}
 		if (i == 0)
@@ -194,11 +224,35 @@ ctl_log_in(CtlSearch *search, CtlCandidate *candidate)
 		}
 		PQfinish(connection);
 	}
+	candidate->is_asked = true;
 	if (presence != SERVER_IS_DOWN && search->doubt == NULL)
 		search->doubt = psprintf("could not ask %s, which may be the primary: %s",
 								 candidate->id != 0 ? psprintf("member %d", candidate->id) : candidate->address,
 								 candidate->reason);
 	return NULL;
+}
+
+/* Opens one connection to a candidate.  If that takes long, it finds out which others are silent. */
+static PGconn *
+dial_candidate(const CtlSearch *search, const CtlCandidate *candidate, const char *conninfo, bool is_hurried)
+{
+	CtlDial		dial = {.observer = candidate->id != 0 ? search->observer : NULL, .id = candidate->id};
+	PGconn	   *connection;
+
+	dial.seconds = search->seconds != 0 ? search->seconds : ctl_member_connect_seconds();
+	if (is_hurried)
+		dial.seconds = Min(dial.seconds, CTL_PROBE_SECONDS);
+	for (int n = 0; n < search->n_candidates; n++)
+	{
+		const CtlCandidate *other = &search->candidates[n];
+
+		for (int i = 0; i < CTL_MAX_LOGINS && !other->is_asked; i++)
+			if (search->logins[i] != NULL &&
+				(i == 0 || (other->id != 0 && ctl_option_of(search->logins[i], "host") != NULL)))
+				ctl_dial_next(&dial, psprintf("dbname=postgres %s", other->address), search->logins[i]);
+	}
+	connection = ctl_connect_in_turn(psprintf("dbname=postgres %s", conninfo), &dial);
+	return search->seconds == 0 ? ctl_retry_for_replication(connection, conninfo) : connection;
 }
 
 /* Finds out why a connection is of no use.  libpq has no code for a refused one. */
@@ -215,6 +269,8 @@ diagnose(CtlSearch *search, PGconn *connection, const char *conninfo)
 	}
 	if (PQstatus(connection) == CONNECTION_OK)
 		return SERVER_LISTENS;
+	if (ctl_stays_silent(ctl_endpoint_of(connection)))
+		return SERVER_IS_SILENT;
 	probe = pgraft_probe_postgres(address != NULL ? address : PQhost(connection),
 								  (unsigned int) ctl_number_of(PQport(connection)), PROBE_MS);
 	if (probe != PGRAFT_PROBE_LISTENS)

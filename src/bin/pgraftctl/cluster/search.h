@@ -12,7 +12,7 @@
 #ifndef PGRAFTCTL_CLUSTER_SEARCH_H
 #define PGRAFTCTL_CLUSTER_SEARCH_H
 
-#include "cluster/cluster.h"
+#include "cluster/dial.h"
 
 #define CTL_MAX_LOGINS 4
 
@@ -40,6 +40,7 @@ typedef struct CtlCandidate
 	const char *login;			/* that has worked */
 	const char *reason;			/* why the first one has failed */
 	CtlState	state;
+	bool		is_asked;		/* the search is done with it */
 } CtlCandidate;
 
 typedef struct CtlSearch
@@ -54,6 +55,7 @@ typedef struct CtlSearch
 	const char *skipped;		/* an address that is not asked, or NULL */
 	bool		asks_all;		/* it takes no primary, and so never ends
 								 * early */
+	PGconn	   *observer;		/* see CtlDial */
 	CtlCandidate candidates[CTL_MAX_ENDPOINTS];
 	int			n_candidates;
 
@@ -83,13 +85,13 @@ extern void ctl_add_hosts(CtlSearch *search, const char *conninfo);
  */
 extern void ctl_add_local_logins(CtlSearch *search, const char *socket_directory, const char *data_directory);
 
-/* Prepares a search of the connected server's cluster, for the user of that connection. */
+/* Prepares a search of the connected server's cluster, for the user of that connection.  Keep that open. */
 extern CtlSearch ctl_search_from(PGconn *connection);
 
 /* Prepares a search of the hosts that a member has recorded, with that member's own role. */
 extern CtlSearch ctl_search_as_member(const char *data_directory, CtlSearchNeed need, int seconds);
 
-/* Asks each candidate once, and then the members that they name, until one is the primary. */
+/* Asks the candidates, and the members that they name, until one is the primary.  Silent ones come last. */
 extern CtlSearchResult ctl_search_primary(CtlSearch *search);
 
 /*

@@ -15,6 +15,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/dial.h"
 #include "cluster/source_hosts.h"
 
 #define QUESTION \
@@ -25,12 +26,15 @@
 void
 ctl_query_source_hosts(CtlSourceHosts *list, const char *login)
 {
+	CtlDial		dial = {.seconds = CTL_ANSWER_SECONDS};
+
 	ctl_close_source_hosts(list);
 	list->n = pgraft_source_list(list->source, list->hosts);
 	for (int i = 0; i < list->n; i++)
+		ctl_dial_next(&dial, ctl_source_host_conninfo(list, i, login), "");
+	for (int i = 0; i < list->n; i++)
 	{
-		PGconn	   *connection = ctl_connect_within(ctl_source_host_conninfo(list, i, login),
-													CTL_ANSWER_SECONDS);
+		PGconn	   *connection = ctl_connect_in_turn(ctl_source_host_conninfo(list, i, login), &dial);
 		PGresult   *row = ctl_try_query(connection, QUESTION, 0, NULL, CTL_ANSWER_SECONDS);
 
 		list->connections[i] = connection;

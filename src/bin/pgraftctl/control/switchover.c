@@ -24,6 +24,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "cluster/dial.h"
 #include "control/control.h"
 #include "repair/repair.h"
 
@@ -504,19 +505,28 @@ find_out(PGconn *lost, const Change *change, const char *condition)
 	CtlWait		wait = ctl_begin_wait("a member to name the new primary", OUTCOME_MS, CTL_SLOW_POLL_MS);
 	char	   *login = ctl_login_of(lost);
 	char	   *outcome = psprintf("SELECT primary_id FROM pg_stat_pgraft_ha WHERE phase = 'steady' AND (%s)", condition);
-	char	   *primary;
+	CtlDial		dial = {.seconds = CTL_PROBE_SECONDS};
+	char	   *primary = NULL;
 
+	ctl_dial_next(&dial, login, ctl_endpoint(PQhost(lost), PQport(lost)));
+	for (int i = 0; i < PQntuples(change->before); i++)
+		ctl_dial_next(&dial, login,
+					  ctl_endpoint(PQgetvalue(change->before, i, 2), PQgetvalue(change->before, i, 3)));
 	do
 	{
-		primary = ctl_query_member(login, PQhost(lost), PQport(lost), outcome);
-		for (int i = 0; i < PQntuples(change->before) && primary == NULL; i++)
-			primary = ctl_query_member(login, PQgetvalue(change->before, i, 2),
-									   PQgetvalue(change->before, i, 3), outcome);
+		for (int i = 0; i < dial.n_others && primary == NULL; i++)
+		{
+			PGconn	   *connection = ctl_connect_in_turn(dial.others[i], &dial);
+
+			primary = ctl_value(ctl_try_query(connection, outcome, 0, NULL, CTL_ANSWER_SECONDS));
+			PQfinish(connection);
+		}
 		if (primary != NULL)
 		{
 			report_outcome(change, primary);
 			return;
 		}
+		dial.seconds = CTL_ANSWER_SECONDS;
 	} while (ctl_keep_waiting(&wait));
 	pg_log_error("the connection was lost, and no member knows of a new primary");
 	pg_log_error_detail("The outcome of the command is unknown.");

@@ -180,6 +180,15 @@ ctl_complete_conninfo(const char *conninfo)
 }
 
 bool
+ctl_has_connect_timeout(const char *conninfo)
+{
+	const char *service = ctl_option_of(conninfo, "service");
+
+	return ctl_option_of(conninfo, "connect_timeout") != NULL ||
+		(service != NULL && ctl_option_of(read_service(service), "connect_timeout") != NULL);
+}
+
+bool
 ctl_is_loopback(const char *host)
 {
 	return (strncmp(host, "127.", 4) == 0 && host[strspn(host, "0123456789.")] == '\0') ||

@@ -26,6 +26,7 @@
 #include <unistd.h>
 
 #include "pgraft/descriptors.h"
+#include "pgraft/net.h"
 
 #include "util/spawn.h"
 
@@ -113,6 +114,14 @@ ctl_pass_connection(CtlChild *child, const char *conninfo)
 {
 	char	   *complete = ctl_complete_conninfo(conninfo);
 	PQconninfoOption *options = PQconninfoParse(complete, NULL);
+	const char *host = ctl_option_of(complete, "host");
+	const char *port = ctl_option_of(complete, "port");
+	char		address[PGRAFT_NUMERIC_ADDRESS_SIZE];
+
+	/* each connection of the child would wait for a silent address */
+	if (host != NULL && ctl_option_of(complete, "hostaddr") == NULL &&
+		pgraft_find_address(host, port != NULL ? (unsigned int) ctl_number_of(port) : DEF_PGPORT, address))
+		complete = ctl_with_option(complete, "hostaddr", address);
 
 	/* a child does not retry, so it waits longer for a busy server */
 	if (ctl_option_of(conninfo, "connect_timeout") == NULL && options != NULL)

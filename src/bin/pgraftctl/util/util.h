@@ -162,6 +162,9 @@ extern char *ctl_choose_server(const char *conninfo);
  */
 extern char *ctl_complete_conninfo(const char *conninfo);
 
+/* Returns whether the string or its service sets connect_timeout. */
+extern bool ctl_has_connect_timeout(const char *conninfo);
+
 /* ---- files.c ---- */
 
 /* Why a file cannot be used, for a caller that decides later whether that is an error. */
