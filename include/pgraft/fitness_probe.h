@@ -56,7 +56,7 @@ typedef struct PgraftProbeOrder
 	Oid			listed_until;	/* without a database: list the later ones */
 	uint32		logins;			/* and log in to the members at these
 								 * positions */
-	bool		checks_sort_order;
+	bool		checks_sort_order;	/* and all else that release 1.6 does not */
 	bool		has_other_char; /* than the server that built the indexes */
 } PgraftProbeOrder;
 
@@ -68,15 +68,26 @@ typedef struct PgraftProbeResult
 	uint64		profile;		/* without a database: see differences.h */
 	uint32		own_role;		/* a hash of it */
 	PgraftLoginResult logins[PGRAFT_HA_MAX_MEMBERS];
+	uint64		file_profile;	/* the fields that belong to this subject */
 	int			n_databases;	/* if the array is full, there may be more */
 	Oid			databases[256]; /* ascending */
 } PgraftProbeResult;
+
+/* The outcome of loading a text search dictionary (src/ha/dictionaries.c). */
+typedef struct PgraftDictionaryLoad
+{
+	uint64		key;
+	uint32		contents;		/* a hash of its files */
+	char		error[180];		/* "" = none */
+} PgraftDictionaryLoad;
 
 typedef struct PgraftFitnessShared
 {
 	pg_atomic_uint64 changes;	/* that replay has made to the catalogs */
 	slock_t		lock;
 	PgraftProbeResult result;	/* an inconclusive probe writes none */
+	uint64		n_loads;		/* since the start */
+	PgraftDictionaryLoad loads[256];	/* a ring */
 } PgraftFitnessShared;
 
 /* Adds a defect.  The texts are kept if it is the first. */
@@ -90,6 +101,23 @@ extern uint32 pgraft_read_own_role(void);
 
 /* Then logs in to the members at these positions of the document, and fills one result for each. */
 extern void pgraft_try_logins(uint32 positions, PgraftLoginResult *results);
+
+/* Calls a function in a subtransaction, and undoes that.  Returns its error, or raises one that proves nothing. */
+extern ErrorData *pgraft_attempt(void (*function) (void *), void *argument);
+
+/* Adds a defect for each dictionary of the probe's database that does not load.  Returns its file profile. */
+extern uint64 pgraft_check_dictionaries(PgraftDefects *defects);
+
+/* Adds a defect for each missing library of the database's functions in C (src/ha/named_files.c). */
+extern void pgraft_check_functions(PgraftDefects *defects, bool only_extensions);
+
+/* Does the same for what the database's slots, subscriptions and settings of roles name. */
+extern void pgraft_check_named_files(PgraftDefects *defects);
+
+struct PgraftHbaPlan;
+
+/* Does the same for what the authentication methods of the rules need. */
+extern void pgraft_check_rule_files(PgraftDefects *defects, const struct PgraftHbaPlan *hba);
 
 /* Adds the defects that make this server misread indexes of the probe's database (src/ha/sort_order.c). */
 extern void pgraft_check_sort_order(PgraftDefects *defects, bool has_other_char);

@@ -16,22 +16,37 @@
 
 #define FIELD_BITS 16
 #define FIELD_MASK 0xffff
+#define FIELDS_PER_CODE 4
+#define SHIFT(field) ((field) % FIELDS_PER_CODE * FIELD_BITS)
 #define CHECK_SHOWS "\"pgraftctl check\" shows the difference, and how to remove it."
 
 const PgraftDifference pgraft_differences[] = {
-	{"storage", "data_checksums", PGRAFT_CODE_MEMBER_DIFFERS, 0, "off",
-		"has no data checksums, although other members do, so damage goes unnoticed there",
-		"If that member is the primary, run \"pgraftctl switchover\" first.  Then clone it from a primary that has "
-		"checksums with \"pgraftctl reinit\", and take a new backup, because an older one may lack them."
+	{.kind = "storage", .name = "data_checksums", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_CHECKSUMS, .worse = "off",
+		.detail = "has no data checksums, although other members do, so damage goes unnoticed there",
+		.hint = "If that member is the primary, run \"pgraftctl switchover\" first.  Then clone it from a primary that has "
+		"checksums with \"pgraftctl reinit\", and take a new backup, because an older one may lack them.",
 	},
-	{"setting", "shared_preload_libraries", PGRAFT_CODE_MEMBER_DIFFERS, 1, NULL,
-		"has other \"shared_preload_libraries\" than the primary, so extensions can fail after a failover", CHECK_SHOWS
+	{.kind = "setting", .name = "shared_preload_libraries", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_LIBRARIES, .hint = CHECK_SHOWS,
+		.detail = "has other \"shared_preload_libraries\" than the primary, so extensions can fail after a failover",
 	},
-	{"setting", "wal_level", PGRAFT_CODE_MEMBER_DIFFERS, 2, NULL,
-		"has another \"wal_level\" than the primary, so a failover can end logical replication", CHECK_SHOWS
+	{.kind = "setting", .name = "wal_level", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_WAL_LEVEL, .hint = CHECK_SHOWS,
+		.detail = "has another \"wal_level\" than the primary, so a failover can end logical replication",
 	},
-	{"pg_hba.conf", NULL, PGRAFT_CODE_MEMBER_DIFFERS, 3, NULL,
-		"has other rules in \"pg_hba.conf\" than the primary, so logins can fail after a failover", CHECK_SHOWS
+	{.kind = "pg_hba.conf", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_RULES, .hint = CHECK_SHOWS,
+		.detail = "has other rules than the primary in \"pg_hba.conf\" or a file that it includes, so logins can fail "
+		"after a failover",
+	},
+	{.kind = "pg_ident.conf", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_MAPS, .basis = PGRAFT_FIELD_RULES, .hint = CHECK_SHOWS,
+		.detail = "has other user maps than the primary in \"pg_ident.conf\", so logins can fail after a failover",
+	},
+	{.kind = "dictionary", .code = PGRAFT_CODE_MEMBER_DIFFERS,
+		.field = PGRAFT_FIELD_WORDS, .basis = PGRAFT_FIELD_DICTIONARIES, .hint = CHECK_SHOWS,
+		.detail = "has another version of a text search dictionary's file than the primary, so searches can miss rows",
 	},
 	{.kind = "setting", .name = "max_connections", .code = PGRAFT_CODE_SETTING_DIFFERS},
 	{.kind = "setting", .name = "max_locks_per_transaction", .code = PGRAFT_CODE_SETTING_DIFFERS},
@@ -52,18 +67,26 @@ const PgraftDifference pgraft_differences[] = {
 
 /* The hash is FNV-1a.  It ignores blanks and quotes, which lists may have or not. */
 uint64
-pgraft_make_profile(const PgraftDifference *row, const char *value)
+pgraft_make_profile(PgraftProfileField field, const char *value)
 {
 	uint32		hash = 2166136261u;
 
 	for (; *value != '\0'; value++)
 		if (*value != ' ' && *value != '"')
 			hash = (hash ^ (unsigned char) *value) * 16777619u;
-	return (uint64) (hash % FIELD_MASK + 1) << row->field * FIELD_BITS;
+	return pgraft_profile_of_hash(field, hash);
 }
 
 uint64
-pgraft_profile_field(const PgraftDifference *row, uint64 profile)
+pgraft_profile_of_hash(PgraftProfileField field, uint32 hash)
 {
-	return profile & (uint64) FIELD_MASK << row->field * FIELD_BITS;
+	return (uint64) (hash % FIELD_MASK + 1) << SHIFT(field);
+}
+
+uint64
+pgraft_profile_field(PgraftProfileField field, const PgraftProblems *report)
+{
+	PgraftCode	code = field < FIELDS_PER_CODE ? PGRAFT_CODE_PROFILE : PGRAFT_CODE_FILE_PROFILE;
+
+	return report->values[code] & (uint64) FIELD_MASK << SHIFT(field);
 }

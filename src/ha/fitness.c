@@ -7,6 +7,7 @@
  *
  *	a start, a reload, a promotion or a switchover	all subjects
  *	on the primary: a standby has a new defect		all subjects
+ *	on the primary: a standby has new dictionaries	all subjects
  *	on a standby: the primary's databases are cured	all subjects
  *	the rules for the sort order have changed		all subjects
  *	a new proxy, or logins.c has a login due			the logins
@@ -39,6 +40,7 @@
 #include "utils/memutils.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/differences.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"
@@ -63,6 +65,7 @@ typedef struct Subject
 	bool		is_suspect;		/* one probe has found a new defect */
 	raft_time	recheck_at;		/* 0 = no recheck is planned */
 	PgraftDefects *defects;		/* one of each kind; NULL = it has none */
+	uint64		file_profile;
 } Subject;
 
 static bool may_probe(const PgraftHaDocument *document);
@@ -80,6 +83,7 @@ static void take_result(const PgraftProbeResult *result, raft_time now);
 static void take_list(const PgraftProbeResult *result);
 static void insert_subject(int position, Oid database);
 static void publish_defects(void);
+static uint64 join_file_profiles(void);
 
 static List *subjects = NIL;	/* ascending, so the logins come first */
 static Subject *probed = NULL;	/* NULL = no probe is under way */
@@ -91,6 +95,7 @@ static uint64 due_check = 0;	/* that the present round answers */
 static uint64 done_check = 0;
 static uint64 standby_defects = 0;	/* as the primary has last seen them */
 static uint64 profile = 0;
+static uint64 file_profile = 0;
 static bool is_complete = false;	/* each subject was probed since the start */
 
 long
@@ -239,16 +244,21 @@ hash_proxies(void)
 	return hash;
 }
 
-/* Returns a number that changes with the standbys' defects, or 0 if they have none or this is a standby. */
+/* On the primary, returns a number that changes with the standbys' defects and other dictionaries.  0 = none. */
 static uint64
 hash_standby_defects(const PgraftHaDocument *document)
 {
+	uint64		own = pgraft_profile_field(PGRAFT_FIELD_DICTIONARIES,
+										   pgraft_ha_problems_of(document, (uint32) pgraft_node_id));
 	uint64		hash = 0;
 
 	for (int i = 0; i < document->n_members && !RecoveryInProgress(); i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
+		uint64		dictionaries = pgraft_profile_field(PGRAFT_FIELD_DICTIONARIES, &member->problems);
 
+		if (own != 0 && dictionaries != own && member->state == PGRAFT_HA_MEMBER_STREAMING)
+			hash += dictionaries;
 		if (member->id != (uint32) pgraft_node_id)
 			hash += member->problems.values[PGRAFT_CODE_DATABASE_UNUSABLE] +
 				member->problems.values[PGRAFT_CODE_LIBRARY_MISSING] +
@@ -371,6 +381,7 @@ take_result(const PgraftProbeResult *result, raft_time now)
 		profile = result->profile;
 		take_list(result);
 	}
+	probed->file_profile = result->file_profile;
 	probed->is_suspect = has_defects && probed->defects == NULL && !probed->is_suspect;
 	if (probed->is_suspect)
 	{
@@ -439,6 +450,7 @@ publish_defects(void)
 	PgraftDefects all[PGRAFT_DEFECT_KINDS];
 	ListCell   *cell;
 
+	file_profile = join_file_profiles();
 	memset(all, 0, sizeof(all));
 	foreach(cell, subjects)
 	{
@@ -457,6 +469,29 @@ publish_defects(void)
 					 errdetail("The health code is \"%s\".", pgraft_code_name(pgraft_defect_codes[kind]))));
 	memcpy(published, all, sizeof(all));
 	pgraft_ha_publish();
+}
+
+/* Adds up the subjects' fields.  Equal databases count once, because the primary leaves out unused copies. */
+static uint64
+join_file_profiles(void)
+{
+	List	   *counted = NIL;
+	uint64		sum = 0;
+	ListCell   *cell;
+
+	foreach(cell, subjects)
+	{
+		const Subject *subject = lfirst(cell);
+		int			key = (int) (subject->file_profile >> 32);
+
+		if (!OidIsValid(subject->database) || (is_complete && !list_member_int(counted, key)))
+		{
+			sum += subject->file_profile;
+			counted = lappend_int(counted, key);
+		}
+	}
+	list_free(counted);
+	return sum;
 }
 
 bool
@@ -483,6 +518,7 @@ pgraft_ha_find_defects(const PgraftHaDocument *document, PgraftProblems *problem
 	pgraft_add_problem(problems, PGRAFT_CODE_FITNESS_CHECKED,
 					   Max(done_check, last->values[PGRAFT_CODE_FITNESS_CHECKED]));
 	pgraft_add_problem(problems, PGRAFT_CODE_PROFILE, profile);
+	pgraft_add_problem(problems, PGRAFT_CODE_FILE_PROFILE, file_profile);
 	if (no_slot_since != 0 && pgraft_monotonic_ms() > no_slot_since + SLOT_WARNING_MS)
 		pgraft_add_problem(problems, PGRAFT_CODE_NO_PROBE_SLOT, 1);
 }

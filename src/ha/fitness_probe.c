@@ -3,9 +3,10 @@
  * fitness_probe.c
  *	  "pgraft fitness probe": a background worker that looks for this server's defects, and exits.
  *
- * It connects to a database with the code that a client's session runs, and reads catalogs.  It runs no query
- * and loads no library, so it runs no code of users.  It waits only briefly for a lock, and a statement that
- * needs the database without sessions terminates it (src/proxy/lookup_sessions.c).
+ * It connects to a database with the code that a client's session runs, and reads catalogs.  It runs no query.
+ * The only libraries that it loads are those of text search templates, which only a superuser can create.
+ * It waits only briefly for a lock, and a statement that needs the database without sessions terminates it
+ * (src/proxy/lookup_sessions.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -19,17 +20,10 @@
 #include "access/genam.h"
 #include "access/htup_details.h"
 #include "access/table.h"
-#include "access/transam.h"
 #include "access/xact.h"
-#include "catalog/dependency.h"
 #include "catalog/pg_collation.h"
 #include "catalog/pg_database.h"
 #include "catalog/pg_depend.h"
-#include "catalog/pg_language.h"
-#include "catalog/pg_proc.h"
-#include "commands/extension.h"
-#include "common/hashfn.h"
-#include "libpq/hba.h"
 #include "miscadmin.h"
 #include "postmaster/bgworker.h"
 #include "storage/ipc.h"
@@ -43,7 +37,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/differences.h"
 #include "pgraft/ha.h"
-#include "pgraft/hba_text.h"
+#include "pgraft/hba_meaning.h"
 #include "pgraft/hooks.h"
 
 #define DEFECTS(code) (&result.defects[pgraft_defect_kind(code)])
@@ -52,11 +46,8 @@
 PGDLLEXPORT void pgraft_fitness_probe_main(Datum main_arg);
 
 static void list_databases(void);
-static uint64 make_profile(const PgraftHbaPlan *hba);
-static char *join_rules(const PgraftHbaPlan *hba);
-static void check_libraries(void);
-static void check_library(Oid function, const char *library);
-static bool is_installed(const char *library);
+static void check_database(void);
+static void make_profile(void);
 static void check_collations(void);
 static void record_error(const ErrorData *error, bool is_conclusive);
 static void publish(void);
@@ -86,20 +77,15 @@ pgraft_fitness_probe_main(Datum main_arg)
 	BackgroundWorkerInitializeConnectionByOid(order.database, InvalidOid, 0);
 	StartTransactionCommand();
 	if (OidIsValid(order.database))
-	{
-		pgraft_check_session_libraries();
-		check_libraries();
-		check_collations();
-		if (order.checks_sort_order)
-			pgraft_check_sort_order(DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE), order.has_other_char);
-		result.misread = DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE)->set;
-	}
+		check_database();
 	else
 	{
 		const PgraftHbaPlan *hba = pgraft_plan_hba(NULL, false);
 
 		list_databases();
-		result.profile = make_profile(hba);
+		make_profile();
+		if (order.checks_sort_order)
+			pgraft_check_rule_files(DEFECTS(PGRAFT_CODE_LIBRARY_MISSING), hba);
 		pgraft_find_refused_logins(DEFECTS(PGRAFT_CODE_LOGINS_REFUSED), hba);
 		result.own_role = pgraft_read_own_role();
 		pgraft_check_archiver(DEFECTS(PGRAFT_CODE_ARCHIVER_UNUSABLE));
@@ -135,106 +121,38 @@ list_databases(void)
 		result.databases[i] = list_nth_oid(oids, i);
 }
 
-/* Returns the hashes of the values that the members compare. */
-static uint64
-make_profile(const PgraftHbaPlan *hba)
+/*
+ * Checks the probe's database.  Beside release 1.6, only what that checks counts: a defect that the primary
+ * cannot report would make an equal member unfit.
+ */
+static void
+check_database(void)
 {
-	uint64		profile = 0;
+	PgraftDefects *missing = DEFECTS(PGRAFT_CODE_LIBRARY_MISSING);
+
+	pgraft_check_session_libraries();
+	pgraft_check_functions(missing, !order.checks_sort_order);
+	check_collations();
+	if (!order.checks_sort_order)
+		return;
+	pgraft_check_sort_order(DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE), order.has_other_char);
+	result.misread = DEFECTS(PGRAFT_CODE_DATABASE_UNUSABLE)->set;
+	pgraft_check_named_files(missing);
+	result.file_profile = pgraft_check_dictionaries(missing);
+}
+
+/* Hashes the settings, rules and maps that the members compare.  Invalid rules are a defect instead. */
+static void
+make_profile(void)
+{
+	PgraftAuthMeaning meaning = pgraft_describe_authentication();
 
 	for (const PgraftDifference *row = pgraft_differences; row->kind != NULL; row++)
-	{
-		const char *value;
-
-		if (row->code != PGRAFT_CODE_MEMBER_DIFFERS)
-			continue;
-		value = row->name != NULL ? GetConfigOption(row->name, true, false) : join_rules(hba);
-		if (value != NULL)
-			profile |= pgraft_make_profile(row, value);
-	}
-	return profile;
-}
-
-/* Returns the text of all rules, or NULL if the file is invalid.  Those for members have their own check. */
-static char *
-join_rules(const PgraftHbaPlan *hba)
-{
-	StringInfoData rules;
-	ListCell   *cell;
-
-	if (hba->error != NULL)
-		return NULL;
-	initStringInfo(&rules);
-	foreach(cell, hba->rules)
-	{
-		PgraftHbaRule rule = pgraft_hba_split(((HbaLine *) lfirst(cell))->rawline);
-
-		if (!pgraft_hba_admits_members(&rule))
-			appendStringInfoString(&rules, rule.text);
-	}
-	return rules.data;
-}
-
-/* Checks the libraries of all functions in C that are not built in. */
-static void
-check_libraries(void)
-{
-	Relation	relation = table_open(ProcedureRelationId, AccessShareLock);
-	ScanKeyData key;
-	SysScanDesc scan;
-	HeapTuple	row;
-
-	ScanKeyInit(&key, Anum_pg_proc_oid, BTGreaterEqualStrategyNumber, F_OIDGE,
-				ObjectIdGetDatum(FirstGenbkiObjectId));
-	scan = systable_beginscan(relation, ProcedureOidIndexId, true, NULL, 1, &key);
-	while ((row = systable_getnext(scan)) != NULL)
-	{
-		Form_pg_proc function = (Form_pg_proc) GETSTRUCT(row);
-		bool		is_null;
-		Datum		library = heap_getattr(row, Anum_pg_proc_probin, RelationGetDescr(relation), &is_null);
-
-		CHECK_FOR_INTERRUPTS();
-		if (function->prolang == ClanguageId && !is_null)
-			check_library(function->oid, TextDatumGetCString(library));
-	}
-	systable_endscan(scan);
-	table_close(relation, AccessShareLock);
-}
-
-/* Records a defect if a function belongs to an extension, and its library is missing. */
-static void
-check_library(Oid function, const char *library)
-{
-	static const char *last = "";	/* an extension's functions are adjacent */
-	Oid			extension;
-	const char *name;
-
-	if (strcmp(library, last) == 0)
-		return;
-	if (is_installed(library))
-	{
-		last = library;
-		return;
-	}
-	extension = getExtensionOfObject(ProcedureRelationId, function);
-	name = OidIsValid(extension) ? get_extension_name(extension) : NULL;
-	if (name == NULL)
-		return;
-	last = library;
-	pgraft_add_defect(DEFECTS(PGRAFT_CODE_LIBRARY_MISSING),
-					  pgraft_make_defect(order.database, string_hash(library, MAXPGPATH)),
-					  psprintf("extension \"%s\" needs \"%s\"", name, library), NULL);
-}
-
-/* Returns whether PostgreSQL would find a function's library. */
-static bool
-is_installed(const char *library)
-{
-	static const char prefix[] = "$libdir/";
-
-	if (PGRAFT_SEARCHES_FOR_LIBDIR && strncmp(library, prefix, strlen(prefix)) == 0 &&
-		first_dir_separator(library + strlen(prefix)) == NULL)
-		library += strlen(prefix);
-	return pgraft_library_exists(library, Dynamic_library_path);
+		if (row->code == PGRAFT_CODE_MEMBER_DIFFERS && row->name != NULL)
+			result.profile |= pgraft_make_profile(row->field, GetConfigOption(row->name, false, false));
+	if (meaning.rules.is_valid)
+		result.file_profile = pgraft_profile_of_hash(PGRAFT_FIELD_RULES, meaning.rules.hash) |
+			pgraft_profile_of_hash(PGRAFT_FIELD_MAPS, meaning.maps.hash);
 }
 
 /* Raises ERROR if the locale of a collation is missing that a column, an index or another object uses. */

@@ -19,8 +19,7 @@
 static void explain_defects(HealthContext *context);
 static void compare_members(HealthContext *context, const PgraftDifference *row);
 static bool refuses_logins(const HealthContext *context, uint32 member);
-static uint64 value_of(const HealthContext *context, const PgraftDifference *row,
-					   const PgraftHaMember *member);
+static uint64 value_of(const HealthContext *context, PgraftProfileField field, const PgraftHaMember *member);
 
 void
 pgraft_check_fitness(HealthContext *context)
@@ -37,26 +36,30 @@ static void
 compare_members(HealthContext *context, const PgraftDifference *row)
 {
 	const PgraftHaDocument *document = &context->document;
-	uint64		worse = row->worse != NULL ? pgraft_make_profile(row, row->worse) : 0;
+	uint64		worse = row->worse != NULL ? pgraft_make_profile(row->field, row->worse) : 0;
 	uint64		wanted = 0;
+	uint64		basis = 0;
 
 	for (int i = 0; i < document->n_members; i++)
 	{
-		uint64		value = value_of(context, row, &document->members[i]);
+		uint64		value = value_of(context, row->field, &document->members[i]);
 
 		if (worse != 0 ? value != 0 && value != worse :
 			document->members[i].id == pgraft_ha_root_member(document))
+		{
 			wanted = value;
+			basis = value_of(context, row->basis, &document->members[i]);
+		}
 	}
 	for (int i = 0; i < document->n_members && wanted != 0; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
-		uint64		value = value_of(context, row, member);
+		uint64		value = value_of(context, row->field, member);
 
 		/* a defect says more about its rules */
-		if (row->name == NULL && refuses_logins(context, member->id))
+		if (row->field == PGRAFT_FIELD_RULES && refuses_logins(context, member->id))
 			continue;
-		if (value != 0 && value != wanted)
+		if (value != 0 && value != wanted && (row->basis == 0 || value_of(context, row->basis, member) == basis))
 			FIND(context, PGRAFT_CODE_MEMBER_DIFFERS, member->id, row->detail, row->hint);
 	}
 }
@@ -79,12 +82,11 @@ refuses_logins(const HealthContext *context, uint32 member)
 
 /* Returns the hash of a member's value, or 0 if it is unknown or the member does not follow the primary. */
 static uint64
-value_of(const HealthContext *context, const PgraftDifference *row, const PgraftHaMember *member)
+value_of(const HealthContext *context, PgraftProfileField field, const PgraftHaMember *member)
 {
 	if (member->state != PGRAFT_HA_MEMBER_STREAMING || !pgraft_health_answers(context, member->id))
 		return 0;
-	return pgraft_profile_field(row,
-								pgraft_health_problems_of(context, member->id)->values[PGRAFT_CODE_PROFILE]);
+	return pgraft_profile_field(field, pgraft_health_problems_of(context, member->id));
 }
 
 /* Adds causes and cures to the reported defects.  Of its own, this server knows more than numbers. */

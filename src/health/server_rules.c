@@ -122,8 +122,8 @@ static const PgraftHealthRule rules[] = {
 		"\"pgraft.stall_timeout\".",
 	},
 	{.code = PGRAFT_CODE_MEMBER_DIFFERS, .check = "fitness", .severity = PGRAFT_WARNING,
-		.meaning = "Members differ in data checksums, \"shared_preload_libraries\", \"wal_level\" or the rules of "
-		"\"pg_hba.conf\".",
+		.meaning = "Members differ in data checksums, \"shared_preload_libraries\", \"wal_level\", the rules of "
+		"\"pg_hba.conf\", the user maps that they use, or the files of text search dictionaries.",
 		.detail = "$N $1.",
 		.hint = "$2",
 		.advice = "\"pgraftctl check\" shows the difference, and the hint says how to remove it.",

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * catalog_changes.c
- *	  Notices when replay commits a change of a database, or of the functions in one.
+ *	  Notices when replay commits a change of the catalogs that the fitness probe reads.
  *
  * Runs in the startup process.  A commit record has the cache invalidations of its transaction, so the
  * primary need not do anything, and may be a server without pgraft.  A primary needs no such notice: it
@@ -49,7 +49,7 @@ replay(XLogReaderState *record)
 	ParseCommitRecord(XLogRecGetInfo(record), (xl_xact_commit *) XLogRecGetData(record), &commit);
 	for (int i = 0; i < commit.nmsgs; i++)
 		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == COLLOID || commit.msgs[i].id == DATABASEOID ||
-			commit.msgs[i].id == AUTHOID || commit.msgs[i].id == AUTHMEMROLEMEM)
+			commit.msgs[i].id == TSDICTOID || commit.msgs[i].id == AUTHOID || commit.msgs[i].id == AUTHMEMROLEMEM)
 			changes |= PGRAFT_CHANGE_BIT(commit.msgs[i].cc.dbId);
 	if (changes != 0)
 		pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, changes);
