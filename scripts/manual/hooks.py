@@ -1,20 +1,37 @@
-"""Hooks of mkdocs, which let the manual's search work when the pages are opened from files.
+"""Hooks of mkdocs, which label table cells, and let the search work without a web server.
 
-A browser lets such a page neither fetch the index nor start the theme's search worker.  It may
-load scripts, so both are also written into one script.  search.js uses it.
+A browser lets a page from a file neither fetch the index nor start the theme's search worker.
+It may load scripts, so both are also written into one script.  search.js uses it.
 
 Material's own plugin for this is missing in Debian 12, and loads a script from the internet.
 """
 
 import json
+import re
 import shutil
+from itertools import cycle
 from pathlib import Path
 
 from mkdocs.config.defaults import MkDocsConfig
+from mkdocs.structure.files import Files
 from mkdocs.structure.pages import Page
 from mkdocs.utils import get_relative_url
 
 SCRIPT = "search/search.js"
+
+
+def label_cells(table: re.Match[str]) -> str:
+    """Returns a table whose cells have the name of their column as an attribute."""
+    headings = re.findall(r"<th\b[^>]*>(.*?)</th>", table[0], re.DOTALL)
+    names = (re.sub(r"<[^>]*>", "", heading).replace('"', "&quot;") for heading in headings)
+    tags = cycle(f'<td data-name="{name}"' if name else "<td" for name in names)
+
+    return re.sub(r"<td\b", lambda _: next(tags), table[0])
+
+
+def on_page_content(html: str, page: Page, config: MkDocsConfig, files: Files) -> str:
+    """Labels the cells of each table, because a phone shows them below each other."""
+    return re.sub(r"<table>.*?</table>", label_cells, html, flags=re.DOTALL)
 
 
 def on_post_page(output: str, page: Page, config: MkDocsConfig) -> str:
