@@ -24,6 +24,7 @@
 
 #include "pgraft/copy.h"
 #include "pgraft/crash_restart.h"
+#include "pgraft/health.h"
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
 #include "pgraft/lost_settings.h"
@@ -74,6 +75,7 @@ _PG_init(void)
 
 	pgraft_ha_define_standby();
 	pgraft_ha_define_member_state();
+	pgraft_define_health_summary();
 	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
 	pgraft_define_member_verifiers();

@@ -163,8 +163,8 @@ extern List *pgraft_list_causes(const PgraftHealth *health);
 
 /* ---- src/sql/health.c ---- */
 
-/* Returns the value of pgraft.health_summary. */
-extern const char *pgraft_show_health_summary(void);
+/* Defines pgraft.health_summary, which has the verdict and the causes as JSON. */
+extern void pgraft_define_health_summary(void);
 
 /* ---- slots.c ---- */
 

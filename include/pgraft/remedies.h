@@ -45,4 +45,8 @@
 /* The SQLSTATE of the notices in which pgraft_kv_stream() sends changes. */
 #define PGRAFT_PUSHED_CHANGES "00RF1"
 
+/* How to start another member.  Members mostly have the same path, and a server knows only its own. */
+#define PGRAFT_START_THERE(directory) \
+	"run \"pgraftctl start -D " directory "\" on its machine, with its own data directory if that differs"
+
 #endif							/* PGRAFT_REMEDIES_H */

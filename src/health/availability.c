@@ -209,8 +209,8 @@ pgraft_check_commits(HealthContext *context)
 
 	for (i = 0; i < document->n_members; i++)
 		streaming += pgraft_health_streams(context, &document->members[i]);
-	context->summary = psprintf("%d sessions%s are waiting for standbys.  Standbys that stream from the primary: %d.", waiting,
-								document->primary == context->self ? "" : " of this server", streaming);
+	context->summary = psprintf("%d sessions%s are waiting for standbys.", waiting,
+								document->primary == context->self ? "" : " of this server");
 	if (waiting > 0 && (reported || streaming < document->sync.k ||
 						pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0))
 		FIND(context, PGRAFT_CODE_COMMITS_WAIT, context->self, NULL);
@@ -294,8 +294,9 @@ pgraft_check_failover_time(HealthContext *context)
 				health->replay_ms = needs;
 			}
 		}
-	if (slowest == 0)
+	if (slowest == 0 || !context->confirmed)
 	{
+		health->replay_ms = -1;
 		context->fine = "There is no estimate, because no standby could take over now.";
 		return;
 	}
@@ -307,6 +308,10 @@ pgraft_check_failover_time(HealthContext *context)
 							 psprintf("  %s must first replay its WAL.", pgraft_member_name(slowest)));
 	if (health->replay_ms >= SLOW_REPLAY_MS)
 		FIND(context, PGRAFT_CODE_SLOW_FAILOVER, slowest, context->fine);
+	if (context->document.paused)
+		context->fine = "There is no automatic failover while the cluster is paused.";
+	else if (pgraft_count_spare_members(&context->status, &context->members, &context->document) <= 0)
+		context->fine = "There is no estimate, because the cluster may not tolerate the loss of a primary now.";
 }
 
 static bool

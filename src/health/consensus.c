@@ -26,6 +26,7 @@
 #define STORE_PERCENT 80
 
 static void find_missing_majority(HealthContext *context, PgraftCode lost, PgraftCode missing);
+static List *silent_members(const HealthContext *context);
 static bool hears_primary(const HealthContext *context);
 static void find_replacements(HealthContext *context);
 static List *find_clones(HealthContext *context);
@@ -33,6 +34,7 @@ static bool find_repair(HealthContext *context, const PgraftHaMember *member);
 static bool find_silence(HealthContext *context, const PgraftMemberStatus *member);
 static bool replicates(const HealthContext *context, uint32 member);
 static bool find_standby(HealthContext *context, const PgraftHaMember *member);
+static void find_no_spare(HealthContext *context, PgraftCode code);
 static bool lacks_candidate(const PgraftHaDocument *document);
 
 void
@@ -96,10 +98,26 @@ pgraft_check_leader(HealthContext *context)
 static void
 find_missing_majority(HealthContext *context, PgraftCode lost, PgraftCode missing)
 {
+	List	   *silent = silent_members(context);
+	const char *who = silent == NIL ? "" :
+		psprintf(": %s %s not answer", pgraft_health_join(silent), list_length(silent) == 1 ? "does" : "do");
+
 	if (pgraft_is_majority_lost(&context->status))
-		FIND(context, lost, 0, NULL)->hint = pgraft_advice_hint(&context->status);
+		FIND(context, lost, 0, who)->hint = pgraft_advice_hint(&context->status);
 	else
-		FIND(context, missing, 0, NULL);
+		FIND(context, missing, 0, who);
+}
+
+/* Returns the names of the members that do not answer. */
+static List *
+silent_members(const HealthContext *context)
+{
+	List	   *names = NIL;
+
+	for (int i = 0; i < context->members.n_members; i++)
+		if (!pgraft_member_answers(&context->status, &context->members.members[i]))
+			names = lappend(names, pstrdup(context->members.members[i].member.name));
+	return names;
 }
 
 /*
@@ -225,6 +243,7 @@ static bool
 find_silence(HealthContext *context, const PgraftMemberStatus *member)
 {
 	char		silence[80] = "does not answer";
+	PgraftFinding *finding;
 
 	if (pgraft_member_answers(&context->status, member))
 		return false;
@@ -235,9 +254,14 @@ find_silence(HealthContext *context, const PgraftMemberStatus *member)
 		pg_strftime(silence, sizeof(silence), "has not answered since %Y-%m-%d %H:%M:%S %Z",
 					pg_localtime(&moment, log_timezone));
 	}
-	FIND(context, replicates(context, member->member.id) ? PGRAFT_CODE_CONSENSUS_UNREACHABLE :
-		 context->confirmed ? PGRAFT_CODE_MEMBER_DOWN : PGRAFT_CODE_MEMBER_OUT_OF_REACH,
-		 member->member.id, silence, NUMBER(member->member.port));
+	finding = FIND(context, replicates(context, member->member.id) ? PGRAFT_CODE_CONSENSUS_UNREACHABLE :
+				   context->confirmed ? PGRAFT_CODE_MEMBER_DOWN : PGRAFT_CODE_MEMBER_OUT_OF_REACH,
+				   member->member.id, silence, NUMBER(member->member.port));
+
+	/* a failover waits for no witness, and a restore stops its own member */
+	finding->stands_alone = context->confirmed && member->member.role == RAFT_WITNESS;
+	if (pgraft_ha_restoring_member(&context->document) == member->member.id)
+		finding->hint = NULL;
 	return true;
 }
 
@@ -309,7 +333,27 @@ pgraft_check_tolerance(HealthContext *context)
 		FIND(context, PGRAFT_CODE_NO_CANDIDATE, 0, NULL)->severity =
 			spare < 0 ? PGRAFT_CRITICAL : PGRAFT_WARNING;
 	else
-		FIND(context, spare < 0 ? PGRAFT_CODE_TOO_FEW_MEMBERS : PGRAFT_CODE_NO_SPARE_MEMBER, 0, NULL);
+		find_no_spare(context, spare < 0 ? PGRAFT_CODE_TOO_FEW_MEMBERS : PGRAFT_CODE_NO_SPARE_MEMBER);
+}
+
+/* Adds the finding that no member may fail.  It advises to start members only if that would help. */
+static void
+find_no_spare(HealthContext *context, PgraftCode code)
+{
+	PgraftFinding *finding = FIND(context, code, 0, NULL);
+
+	if (context->status.num_voters < 3 && code == PGRAFT_CODE_NO_SPARE_MEMBER)
+	{
+		finding->stands_alone = true;
+		finding->hint = psprintf("A cluster needs three voters so that one may fail, and this one has %d.  "
+								 "The third can be a witness.  \"pgraftctl join --help\" shows how to add one.",
+								 context->status.num_voters);
+	}
+	else if (pgraft_ha_restoring_member(&context->document) != 0)
+		finding->hint = NULL;
+	else if (silent_members(context) == NIL)
+		finding->hint = "All members answer, but too few standbys are known to have every commit.  "
+			"Let them catch up, or add one.";
 }
 
 /* Whether there are standbys, and none of them becomes the primary by itself. */

@@ -20,14 +20,16 @@
 
 #include "internal.h"
 
-#define HA_ONLY false
-#define BOTH_MODES true
+#define HA_ONLY 0
+#define BOTH_MODES 1
+#define SECOND_HAND 2			/* it rests on the cluster document, like any
+								 * check with none_reported */
 
 /* A check that has nothing to say gives no row. */
 typedef struct Check
 {
 	const char *name;
-	bool		both_modes;
+	int			flags;
 	void		(*run) (HealthContext *context);	/* NULL = it only has
 													 * reports */
 	const char *none_reported;	/* the detail if no member has a problem */
@@ -35,7 +37,11 @@ typedef struct Check
 } Check;
 
 static HealthContext *read_facts(void);
+static const char *describe_age(const HealthContext *context);
 static void run_check(HealthContext *context, const Check *check);
+static bool is_outdated(const HealthContext *context, const Check *check);
+static char *add_silent_members(const HealthContext *context, char *detail);
+static const char *describe_unknown(const PgraftHealth *health);
 static char *join_details(const HealthContext *context, const Check *check);
 static char *join_hints(const List *findings);
 
@@ -44,22 +50,22 @@ static const Check checks[] = {
 	{"rollback", BOTH_MODES, pgraft_check_rollback, NULL, NULL},
 	{"leader", BOTH_MODES, pgraft_check_leader, NULL, NULL},
 	{"key-value store", BOTH_MODES, pgraft_check_store, NULL, NULL},
-	{"primary", HA_ONLY, pgraft_check_primary, NULL, NULL},
-	{"source", HA_ONLY, pgraft_check_source, NULL, NULL},
+	{"primary", HA_ONLY | SECOND_HAND, pgraft_check_primary, NULL, NULL},
+	{"source", HA_ONLY | SECOND_HAND, pgraft_check_source, NULL, NULL},
 	{"own server", HA_ONLY, pgraft_check_own_server, NULL, NULL},
 	{"fence", HA_ONLY, pgraft_check_fence, NULL, NULL},
-	{"synchronous standbys", HA_ONLY, pgraft_check_sync_standbys, NULL, NULL},
-	{"waiting commits", HA_ONLY, pgraft_check_commits, NULL, NULL},
+	{"synchronous standbys", HA_ONLY | SECOND_HAND, pgraft_check_sync_standbys, NULL, NULL},
+	{"waiting commits", HA_ONLY | SECOND_HAND, pgraft_check_commits, NULL, NULL},
 	{"members", BOTH_MODES, pgraft_check_members, NULL, "; missing: "},
 	{"member progress", HA_ONLY, pgraft_check_member_faults, "No member is hung, out of disk space or unreachable.", NULL},
 	{"fitness", HA_ONLY, pgraft_check_fitness, "No member is known to be unable to serve as the primary.", NULL},
 	{"replication slots", HA_ONLY, pgraft_check_slots, NULL, "; problems: "},
 	{"fault tolerance", BOTH_MODES, pgraft_check_tolerance, NULL, NULL},
-	{"failover time", HA_ONLY, pgraft_check_failover_time, NULL, NULL},
-	{"flapping", HA_ONLY, pgraft_check_flapping, NULL, NULL},
+	{"failover time", HA_ONLY | SECOND_HAND, pgraft_check_failover_time, NULL, NULL},
+	{"flapping", HA_ONLY | SECOND_HAND, pgraft_check_flapping, NULL, NULL},
 	{"cluster identity", HA_ONLY, pgraft_check_former_source, "No member has contact with another cluster of the same name.", NULL},
 	{"replication lag", HA_ONLY, pgraft_check_receive_lag, "No standby is known to be 256 MB or more behind the primary.", NULL},
-	{"standby sites", HA_ONLY, pgraft_check_site_lag, NULL, NULL},
+	{"standby sites", HA_ONLY | SECOND_HAND, pgraft_check_site_lag, NULL, NULL},
 	{"replay", HA_ONLY, NULL, "All standbys replay the WAL that they receive.", NULL},
 	{"data checksums", HA_ONLY, NULL, NULL, NULL},
 	{"transaction IDs", HA_ONLY, pgraft_check_wraparound, NULL, NULL},
@@ -67,18 +73,18 @@ static const Check checks[] = {
 	{"held WAL", BOTH_MODES, NULL, "Replication slots retain little WAL.", NULL},
 	{"WAL senders", HA_ONLY, NULL, "All members have free WAL senders.", NULL},
 	{"archive", HA_ONLY, pgraft_check_archive, "No member has a problem with its WAL archive.", NULL},
-	{"backups", HA_ONLY, pgraft_check_backups, NULL, NULL},
-	{"restore test", HA_ONLY, pgraft_check_restore_test, NULL, NULL},
+	{"backups", HA_ONLY | SECOND_HAND, pgraft_check_backups, NULL, NULL},
+	{"restore test", HA_ONLY | SECOND_HAND, pgraft_check_restore_test, NULL, NULL},
 	{"certificates", BOTH_MODES, pgraft_check_certificates, "No certificate expires within 30 days.", NULL},
 	{"sort order", HA_ONLY, NULL, "All members use the same collation order.", NULL},
 	{"logical slots", HA_ONLY, NULL, "A failover would not lose any logical slots.", NULL},
 	{"connection poolers", HA_ONLY, NULL, "No member has a problem with connection poolers.", NULL},
 	{"proxies", HA_ONLY, pgraft_check_proxies, NULL, NULL},
 	{"session state", HA_ONLY, pgraft_check_session_state, NULL, NULL},
-	{"maintenance", HA_ONLY, pgraft_check_maintenance, NULL, NULL},
-	{"settings", HA_ONLY, pgraft_check_settings, NULL, NULL},
+	{"maintenance", HA_ONLY | SECOND_HAND, pgraft_check_maintenance, NULL, NULL},
+	{"settings", HA_ONLY | SECOND_HAND, pgraft_check_settings, NULL, NULL},
 	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},
-	{"election timeout", BOTH_MODES, pgraft_check_election_timeouts, NULL, NULL},
+	{"election timeout", BOTH_MODES | SECOND_HAND, pgraft_check_election_timeouts, NULL, NULL},
 	{"login roles", HA_ONLY, pgraft_check_login_roles, NULL, NULL},
 	{"background workers", HA_ONLY, pgraft_check_other_workers, NULL, NULL},
 	{"developer settings", HA_ONLY, pgraft_check_developer_settings, NULL, NULL}
@@ -92,10 +98,13 @@ pgraft_check_health(void)
 	size_t		i;
 
 	health->replay_ms = health->failover_ms = -1;
+	health->age = describe_age(context);
 	context->health = health;
 	for (i = 0; i < lengthof(checks); i++)
-		if (context->ha || checks[i].both_modes)
+		if (context->ha || (checks[i].flags & BOTH_MODES) != 0)
 			run_check(context, &checks[i]);
+	health->unknown = describe_unknown(health);
+	pgraft_health_judge(context);
 	pfree(context);
 	return health;
 }
@@ -178,6 +187,20 @@ read_facts(void)
 	return context;
 }
 
+/* Returns how old this server's knowledge of the cluster is, or NULL if it is current. */
+static const char *
+describe_age(const HealthContext *context)
+{
+	int64		seconds = (int64) (pgraft_monotonic_ms() - context->status.confirmed_at) / 1000;
+
+	if (context->confirmed)
+		return NULL;
+	if (context->status.confirmed_at == 0)
+		return "from before this server started";
+	return seconds < 120 ? psprintf("%s s old", NUMBER(seconds)) :
+		seconds < 7200 ? psprintf("%s min old", NUMBER(seconds / 60)) : psprintf("%s h old", NUMBER(seconds / 3600));
+}
+
 PgraftProblems *
 pgraft_find_consensus_problems(void)
 {
@@ -223,6 +246,7 @@ static void
 run_check(HealthContext *context, const Check *check)
 {
 	PgraftHealthRow *row;
+	bool		is_unknown;
 	ListCell   *cell;
 
 	context->findings = NIL;
@@ -233,15 +257,25 @@ run_check(HealthContext *context, const Check *check)
 		context->findings = lappend(context->findings, lfirst(cell));
 	if (check->run != NULL)
 		check->run(context);
-	if (context->findings == NIL && check->none_reported != NULL && !context->confirmed)
-		FIND(context, PGRAFT_CODE_MEMBERS_UNKNOWN, 0, NULL);
 	if (context->findings == NIL && context->summary == NULL && context->fine == NULL)
 		return;
 
+	is_unknown = context->findings == NIL && is_outdated(context, check);
+	if (is_unknown)
+	{
+		context->summary = NULL;
+		FIND(context, PGRAFT_CODE_MEMBERS_UNKNOWN, 0, context->health->age);
+	}
+	foreach(cell, context->findings)
+		((PgraftFinding *) lfirst(cell))->is_list_item = check->list != NULL;
+
 	row = palloc0(sizeof(PgraftHealthRow));
+	row->is_unknown = is_unknown;
 	row->check = check->name;
 	row->findings = context->findings = sorted(context->findings);
 	row->detail = join_details(context, check);
+	if (row->findings == NIL && check->none_reported != NULL)
+		row->detail = add_silent_members(context, row->detail);
 	row->hint = join_hints(row->findings);
 	if (row->findings != NIL)
 	{
@@ -252,6 +286,45 @@ run_check(HealthContext *context, const Check *check)
 	}
 	context->health->severity = Max(context->health->severity, row->severity);
 	context->health->rows = lappend(context->health->rows, row);
+}
+
+/* Returns whether a check rests on knowledge that only a majority keeps current. */
+static bool
+is_outdated(const HealthContext *context, const Check *check)
+{
+	return !context->confirmed &&
+		(check->none_reported != NULL || (context->ha && (check->flags & SECOND_HAND) != 0));
+}
+
+/* Returns the detail of a passed check, with the data members whose reports it has not seen. */
+static char *
+add_silent_members(const HealthContext *context, char *detail)
+{
+	List	   *names = NIL;
+
+	for (int i = 0; i < context->document.n_members; i++)
+		if (!pgraft_health_answers(context, context->document.members[i].id))
+			names = lappend(names, pgraft_member_name(context->document.members[i].id));
+	return names == NIL ? detail : psprintf("%s  This is unknown for %s.", detail, pgraft_health_join(names));
+}
+
+/* Returns a text with the age of the facts and the checks that are unknown, or NULL if none is. */
+static const char *
+describe_unknown(const PgraftHealth *health)
+{
+	List	   *names = NIL;
+	ListCell   *cell;
+
+	foreach(cell, health->rows)
+	{
+		const PgraftHealthRow *row = lfirst(cell);
+
+		if (row->is_unknown)
+			names = lappend(names, pstrdup(row->check));
+	}
+	return names == NIL ? NULL :
+		psprintf("What %s knows of the cluster is %s, so these checks have no result: %s.",
+				 pgraft_member_name((uint32) pgraft_node_id), health->age, pgraft_health_join(names));
 }
 
 static char *

@@ -90,6 +90,18 @@ pgraft_health_take(HealthContext *context, PgraftCode code, uint32 member)
 	return false;
 }
 
+char *
+pgraft_health_join(const List *words)
+{
+	StringInfoData text;
+
+	initStringInfo(&text);
+	for (int i = 0; i < list_length(words); i++)
+		appendStringInfo(&text, "%s%s", i == 0 ? "" : i == list_length(words) - 1 ? " and " : ", ",
+						 (const char *) list_nth(words, i));
+	return text.data;
+}
+
 List *
 pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 {

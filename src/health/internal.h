@@ -34,6 +34,7 @@
 
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
+#include "pgraft/remedies.h"
 #include "pgraft/settings.h"
 
 /* One run of the engine: the facts, read once, and the check that is under way. */
@@ -73,10 +74,6 @@ typedef struct HealthContext
 #define BRING_BACK_OR_FORCE \
 	"Start the missing members, or restore the network to them.  Only if they are permanently lost and " \
 	"switched off, run the command that \"pgraftctl status\" shows.  It can lose transactions."
-
-/* Members mostly have the same path, and a server knows only its own. */
-#define START_THERE(directory) \
-	"run \"pgraftctl start -D " directory "\" on its machine, with its own data directory if that differs"
 
 #define NUMBER(value) psprintf(INT64_FORMAT, (int64) (value))
 #define SECONDS(ms) psprintf("%.1f s", (double) (ms) / 1000)

@@ -38,8 +38,6 @@ pgraft_check_own_server(HealthContext *context)
 	const char *role = psprintf("%s%s", pgraft_ha_own_role(&context->document, local), more);
 	const PgraftHaMember *own = pgraft_ha_known_member(&context->document, context->self);
 
-	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->repair_turn != PGRAFT_TURN_NONE)
-		role = psprintf("%s; its supervisor has begun the repair, so no command is needed", role);
 	if (local->role == PGRAFT_HA_ROLE_REWIND && own != NULL && own->is_held)
 		FIND(context, PGRAFT_CODE_NEEDS_DECISION, context->self, role);
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->kept_commits != InvalidXLogRecPtr)
@@ -48,6 +46,10 @@ pgraft_check_own_server(HealthContext *context)
 		context->fine = "This server is kept on the old version, for a rollback.  It does not stream.";
 	else if (local->role == PGRAFT_HA_ROLE_REWIND && local->problems.has[PGRAFT_CODE_RESTORED])
 		context->fine = "This server has restored data, which can be read.  It does not stream.";
+	else if (local->role == PGRAFT_HA_ROLE_REWIND && !local->needs_upgrade && own != NULL &&
+			 own->repair_turn != PGRAFT_TURN_NONE)
+		FIND(context, PGRAFT_CODE_NEEDS_REJOIN, context->self,
+			 psprintf("%s; its supervisor has begun the repair, so no command is needed", role))->hint = NULL;
 	else if (local->role == PGRAFT_HA_ROLE_REWIND)
 		FIND(context, local->needs_upgrade ? PGRAFT_CODE_NEEDS_UPGRADE : PGRAFT_CODE_NEEDS_REJOIN,
 			 context->self, role);
@@ -91,7 +93,13 @@ pgraft_check_slots(HealthContext *context)
 	int			others = 0;
 	int			i;
 
-	if (context->local.role == PGRAFT_HA_ROLE_WITNESS)
+	/*
+	 * a backup has no slots, and they return when its server is a member
+	 * again
+	 */
+	if (context->local.role == PGRAFT_HA_ROLE_WITNESS ||
+		pgraft_ha_restoring_member(&context->document) == context->self ||
+		context->local.problems.has[PGRAFT_CODE_RESTORING] || context->local.problems.has[PGRAFT_CODE_RESTORED])
 		return;
 	for (i = 0; i < context->document.n_members; i++)
 	{

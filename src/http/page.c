@@ -15,6 +15,8 @@
 
 #include <time.h>
 
+#include "utils/builtins.h"
+
 #include "pgraft/role_flags.h"
 #include "pgraft/settings.h"
 
@@ -22,17 +24,17 @@
 
 #define SHOWN_CHANGES 12
 
-static const char *describe_cluster(const PgraftHttpView *view);
-static void append_summary(StringInfo text, const PgraftHealth *health);
+static const char *describe_cluster(const PgraftHttpView *view, const PgraftHealth *health);
 static void append_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health);
 static void append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health,
 						  const PgraftMemberStatus *member);
 static const char *role_of(const PgraftHttpView *view, const PgraftMemberStatus *member,
 						   const PgraftHaMember *data);
 static PgraftSeverity severity_of(const PgraftHealth *health, uint32 member);
-static const char *lag_of(const PgraftHttpView *view, uint32 member);
-static void append_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity);
-static void append_finding(StringInfo text, const char *check, const PgraftFinding *finding);
+static void append_lags(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *data);
+static const char *lag_text(XLogRecPtr position, XLogRecPtr end);
+static void append_causes(StringInfo text, const PgraftHealth *health);
+static void append_cause(StringInfo text, const PgraftCause *cause);
 static void append_passed(StringInfo text, const PgraftHealth *health);
 static void append_changes(StringInfo text, const PgraftHttpView *view);
 static void begin_table(StringInfo text, const char *title, const char *id,
@@ -49,14 +51,12 @@ pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 {
 	const PgraftHealth *health = pgraft_check_health();
 
-	pgraft_http_begin_page(text, view, describe_cluster(view));
-	append_summary(text, health);
+	pgraft_http_begin_page(text, view, describe_cluster(view, health));
+	appendStringInfo(text, "<p class=\"verdict %s\" role=\"status\"><span>", classes[health->severity]);
+	pgraft_html_text(text, health->verdict);
+	appendStringInfoString(text, "</span></p>\n");
 	append_members(text, view, health);
-	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
-	append_problems(text, health, PGRAFT_CRITICAL);
-	append_problems(text, health, PGRAFT_WARNING);
-	appendStringInfo(text, "%s</ul>\n",
-					 health->severity == PGRAFT_HEALTHY ? "<li>No problems were found.</li>\n" : "");
+	append_causes(text, health);
 	if (view->manages)
 		append_changes(text, view);
 	append_passed(text, health);
@@ -65,31 +65,13 @@ pgraft_http_append_page(StringInfo text, PgraftHttpView *view)
 
 /* For the title, after the cluster's name. */
 static const char *
-describe_cluster(const PgraftHttpView *view)
+describe_cluster(const PgraftHttpView *view, const PgraftHealth *health)
 {
-	if (!view->confirmed)
-		return "is unreachable";
-	return view->has_leader || !view->manages ? "works" : "has no primary";
-}
-
-/* Repeats the rows that say who leads and how many members may fail. */
-static void
-append_summary(StringInfo text, const PgraftHealth *health)
-{
-	const PgraftHealthRow *primary = pgraft_health_row(health, "primary");
-	const PgraftHealthRow *tolerance = pgraft_health_row(health, "fault tolerance");
-	int			problems = 0;
-	ListCell   *cell;
-
-	foreach(cell, health->rows)
-		problems += ((PgraftHealthRow *) lfirst(cell))->severity != PGRAFT_HEALTHY;
-	appendStringInfo(text, "<p class=\"verdict %s\" role=\"status\"><span>", classes[health->severity]);
-	pgraft_html_text(text, (primary != NULL ? primary : pgraft_health_row(health, "leader"))->detail);
-	if (tolerance != NULL)
-		pgraft_html_text(text, psprintf("  %s", tolerance->detail));
-	if (problems > 0)
-		appendStringInfo(text, "  %d %s a problem.", problems, problems == 1 ? "check reports" : "checks report");
-	appendStringInfoString(text, "</span></p>\n");
+	if (health->writes == PGRAFT_WRITES_UNKNOWN)
+		return "is in an unknown state";
+	if (health->writes == PGRAFT_WRITES_NO && !(view->document.relay != 0 && view->has_leader))
+		return "accepts no writes";
+	return "works";
 }
 
 /* ----------------------------------------------------------------
@@ -100,7 +82,7 @@ append_summary(StringInfo text, const PgraftHealth *health)
 static void
 append_members(StringInfo text, const PgraftHttpView *view, const PgraftHealth *health)
 {
-	static const char *const of_ha[] = {"Name", "Role", "State", "Replay lag", "Address", "ID", NULL};
+	static const char *const of_ha[] = {"Name", "Role", "State", "Receive lag", "Replay lag", "Address", "ID", NULL};
 	static const char *const of_consensus[] = {"Name", "Role", "State", "Address", "ID", NULL};
 	int			i;
 
@@ -125,8 +107,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHealth *h
 					 classes[severity_of(health, id)],
 					 pgraft_display_word(pgraft_http_display_state(view, id), data, PGRAFT_IN_PAGE));
 	if (view->manages)
-		append_cell(text, "Replay lag",
-					data == NULL || id == view->document.primary || !view->has_leader ? "" : lag_of(view, id));
+		append_lags(text, view, data);
 	append_cell(text, "Address", data != NULL ? psprintf("%s:%u", data->host, data->port) :
 				psprintf("%s:%u", member->member.address, member->member.port));
 	append_cell(text, "ID", psprintf("%u", id));
@@ -170,16 +151,25 @@ severity_of(const PgraftHealth *health, uint32 member)
 	return worst;
 }
 
-static const char *
-lag_of(const PgraftHttpView *view, uint32 member)
+/* Appends how far a standby is behind the primary in receiving WAL, and in replaying it. */
+static void
+append_lags(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *data)
 {
-	PgraftHttpPosition position = pgraft_http_position_of(view, member);
-	uint64		lag = position.end > position.replayed ? position.end - position.replayed : 0;
+	bool		is_standby = data != NULL && data->id != view->document.primary;
+	PgraftHttpPosition position = {0};
 
-	if (position.end == InvalidXLogRecPtr || position.replayed == InvalidXLogRecPtr)
+	if (is_standby && view->has_leader)
+		position = pgraft_http_position_of(view, data->id);
+	append_cell(text, "Receive lag", is_standby ? lag_text(position.received, position.end) : "");
+	append_cell(text, "Replay lag", is_standby ? lag_text(position.replayed, position.end) : "");
+}
+
+static const char *
+lag_text(XLogRecPtr position, XLogRecPtr end)
+{
+	if (position == InvalidXLogRecPtr || end == InvalidXLogRecPtr)
 		return "unknown";
-	return lag < 1024 * 1024 ? psprintf(UINT64_FORMAT " kB", (lag + 1023) / 1024) :
-		psprintf(UINT64_FORMAT " MB", lag / (1024 * 1024));
+	return TextDatumGetCString(DirectFunctionCall1(pg_size_pretty, Int64GetDatum(end > position ? end - position : 0)));
 }
 
 /* ----------------------------------------------------------------
@@ -188,39 +178,42 @@ lag_of(const PgraftHttpView *view, uint32 member)
  */
 
 static void
-append_problems(StringInfo text, const PgraftHealth *health, PgraftSeverity severity)
+append_causes(StringInfo text, const PgraftHealth *health)
 {
-	ListCell   *rows;
-	ListCell   *findings;
+	ListCell   *cell;
 
-	foreach(rows, health->rows)
+	appendStringInfoString(text, "<h2>What to do</h2>\n<ul>\n");
+	foreach(cell, pgraft_list_causes(health))
+		append_cause(text, lfirst(cell));
+	if (health->unknown != NULL)
 	{
-		const PgraftHealthRow *row = lfirst(rows);
-
-		foreach(findings, row->findings)
-		{
-			const PgraftFinding *finding = lfirst(findings);
-
-			if (finding->severity == severity)
-				append_finding(text, row->check, finding);
-		}
+		appendStringInfoString(text, "<li><strong>Unknown:</strong> ");
+		pgraft_html_text(text, health->unknown);
+		appendStringInfoString(text, "</li>\n");
 	}
+	appendStringInfo(text, "%s</ul>\n",
+					 health->severity == PGRAFT_HEALTHY ? "<li>No problems were found.</li>\n" : "");
 }
 
 static void
-append_finding(StringInfo text, const char *check, const PgraftFinding *finding)
+append_cause(StringInfo text, const PgraftCause *cause)
 {
-	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[finding->severity],
-					 finding->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
-	pgraft_html_text(text, pgraft_finding_text(finding));
-	appendStringInfo(text, " (%s, <code>%s</code>)", check, pgraft_code_name(finding->rule->code));
-	if (finding->hint != NULL)
+	const PgraftHealthRule *rule = cause->finding->rule;
+
+	appendStringInfo(text, "<li><strong class=\"%s\">%s:</strong> ", classes[cause->severity],
+					 cause->severity == PGRAFT_CRITICAL ? "Critical" : "Warning");
+	pgraft_html_text(text, cause->text);
+	appendStringInfo(text, " (%s, <code>%s</code>)", rule->check, pgraft_code_name(rule->code));
+	if (cause->hint != NULL)
 	{
 		appendStringInfoString(text, "<br><span class=\"hint\">");
-		append_hint(text, finding->hint);
+		append_hint(text, cause->hint);
 		appendStringInfoString(text, "</span>");
 	}
-	appendStringInfoString(text, "</li>\n");
+	for (int i = 0; i < list_length(cause->effects); i++)
+		appendStringInfo(text, "%s<code>%s</code>", i == 0 ? "<br><span class=\"hint\">This also causes: " : ", ",
+						 pgraft_code_name((PgraftCode) list_nth_int(cause->effects, i)));
+	appendStringInfo(text, "%s</li>\n", cause->effects != NIL ? "</span>" : "");
 }
 
 static void

@@ -77,13 +77,13 @@ static const Row rows[PGRAFT_DISPLAY_STATES] = {
 		{"unknown", "unknown", "unknown", "start failed", "cannot stream from the primary"}
 	},
 	{PGRAFT_DISPLAY_MINORITY_PRIMARY, NO_MAJORITY | PRIMARY,
-		{"unknown", "unknown", "unknown", "running", "does not accept writes"}
+		{"unknown", "unknown", "unknown", "running", "unknown"}
 	},
 	{PGRAFT_DISPLAY_MINORITY_ARCHIVE, NO_MAJORITY | ARCHIVE,
-		{"unknown", "unknown", "unknown", "in archive recovery", "is not streaming"}
+		{"unknown", "unknown", "unknown", "in archive recovery", "unknown"}
 	},
 	{PGRAFT_DISPLAY_MINORITY, NO_MAJORITY,
-		{"unknown", "unknown", "unknown", "running", "is not streaming"}
+		{"unknown", "unknown", "unknown", "running", "unknown"}
 	},
 	{PGRAFT_DISPLAY_PROMOTING_ARCHIVE, PRIMARY | ASSIGNED | ARCHIVE,
 		{"assigned", "assigned", "starting", "in archive recovery", "does not accept writes"}
@@ -131,10 +131,10 @@ static const Row rows[PGRAFT_DISPLAY_STATES] = {
 		{recorded, "not streaming", "start failed", "start failed", "cannot stream from the primary"}
 	},
 	{PGRAFT_DISPLAY_STALE_ARCHIVE, STALE | ARCHIVE,
-		{"streaming", "unknown", "unknown", "in archive recovery", "is not streaming"}
+		{"streaming", "unknown", "unknown", "in archive recovery", "unknown"}
 	},
 	{PGRAFT_DISPLAY_STALE, STALE,
-		{"streaming", "unknown", "unknown", "running", "is not streaming"}
+		{"streaming", "unknown", "unknown", "running", "unknown"}
 	},
 	{PGRAFT_DISPLAY_CASCADED, STREAMS | CASCADED,
 		{"streaming", "streaming", "streaming", "streaming", "streams from the relay of its site"}

@@ -20,7 +20,6 @@
 #include "pgraft/shmem.h"
 
 #define BRING_BACK "Start the missing members, or restore the network to them: that loses nothing.  "
-#define ONLY_IF_OFF BRING_BACK "Only if they are permanently lost and switched off, "
 
 static char *word_advice(const PgraftStatus *status, const char *condition);
 static char *describe_command(const PgraftStatus *status, const PgraftHaMember *member);
@@ -50,7 +49,9 @@ pgraft_hint_no_leader(void)
 char *
 pgraft_advice_hint(const PgraftStatus *status)
 {
-	return word_advice(status, ONLY_IF_OFF);
+	return word_advice(status, psprintf(BRING_BACK "To start one, " PGRAFT_START_THERE("%s") ".  "
+										"Only if they are permanently lost and switched off, ",
+										pgraft_ha_data_argument()));
 }
 
 char *

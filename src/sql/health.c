@@ -16,7 +16,10 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "utils/acl.h"
 #include "utils/builtins.h"
+#include "utils/guc.h"
+#include "utils/json.h"
 
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
@@ -33,6 +36,9 @@ PG_FUNCTION_INFO_V1(pgraft_sql_resilience);
 PG_FUNCTION_INFO_V1(pgraft_sql_majority);
 
 static void add_problems(FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems);
+static const char *show_summary(void);
+static void append_cause(StringInfo json, const PgraftCause *cause);
+static void append_field(StringInfo json, const char *before, const char *value);
 
 Datum
 pgraft_sql_health_checks(PG_FUNCTION_ARGS)
@@ -85,6 +91,77 @@ pgraft_sql_health_findings(PG_FUNCTION_ARGS)
 		}
 	}
 	return (Datum) 0;
+}
+
+/* ----------------------------------------------------------------
+ * The summary
+ * ----------------------------------------------------------------
+ */
+
+/* A setting works with the SQL objects of any release, which a witness never updates. */
+void
+pgraft_define_health_summary(void)
+{
+	static char *summary = NULL;
+
+	DefineCustomStringVariable("pgraft.health_summary",
+							   "Shows members of pgraft_monitor whether anybody can write, and the causes of all problems.",
+							   NULL,
+							   &summary,
+							   "",
+							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							   NULL, NULL, show_summary);
+}
+
+static const char *
+show_summary(void)
+{
+	static const char *const writes[] = {
+		[PGRAFT_WRITES_UNKNOWN] = "unknown",[PGRAFT_WRITES_NO] = "no",[PGRAFT_WRITES_YES] = "yes"
+	};
+	const PgraftHealth *health;
+	StringInfoData json;
+	ListCell   *cell;
+
+	if (!OidIsValid(MyDatabaseId) || !has_privs_of_role(GetUserId(), get_role_oid("pgraft_monitor", true)))
+		return "";
+	health = pgraft_check_health();
+	initStringInfo(&json);
+	append_field(&json, "{\"writable\": ", writes[health->writes]);
+	append_field(&json, ", \"verdict\": ", health->verdict);
+	append_field(&json, ", \"unknown\": ", health->unknown);
+	appendStringInfoString(&json, ", \"causes\": [");
+	foreach(cell, pgraft_list_causes(health))
+	{
+		appendStringInfoString(&json, foreach_current_index(cell) > 0 ? ", " : "");
+		append_cause(&json, lfirst(cell));
+	}
+	return psprintf("%s]}", json.data);
+}
+
+static void
+append_cause(StringInfo json, const PgraftCause *cause)
+{
+	append_field(json, "{\"status\": ", pgraft_severity_name(cause->severity));
+	append_field(json, ", \"check_name\": ", cause->finding->rule->check);
+	append_field(json, ", \"detail\": ", cause->text);
+	append_field(json, ", \"hint\": ", cause->hint);
+	append_field(json, ", \"code\": ", pgraft_code_name(cause->finding->rule->code));
+	appendStringInfoString(json, ", \"effects\": [");
+	for (int i = 0; i < list_length(cause->effects); i++)
+		append_field(json, i > 0 ? ", " : "", pgraft_code_name((PgraftCode) list_nth_int(cause->effects, i)));
+	appendStringInfoString(json, "]}");
+}
+
+/* Appends a piece of JSON, and then a string or null. */
+static void
+append_field(StringInfo json, const char *before, const char *value)
+{
+	appendStringInfoString(json, before);
+	if (value == NULL)
+		appendStringInfoString(json, "null");
+	else
+		escape_json(json, value);
 }
 
 /* ----------------------------------------------------------------

@@ -95,7 +95,7 @@ $cluster->wait_until('timeline and lag of each are known',
 note($out);
 ($code, $out) = pgraftctl('status', at(2));
 is($code, 0, 'status succeeds on a standby');
-like($out, qr/Member.*Name.*Host.*Role.*State.*TL.*Lag/, 'status prints the expected columns');
+like($out, qr/Member.*Name.*Host.*Role.*State.*TL.*Receive lag.*Replay lag/, 'status prints the expected columns');
 for my $id (1 .. 3)
 {
 	my $host = quotemeta("127.0.0.1:$port{$id}");

@@ -60,7 +60,7 @@ sub cluster_argument
 		refused([ @$command, @at ], 1, qr/belongs to cluster "shop", not to "bank"/, "@$command");
 	}
 	succeeds([ 'pause', @at, 'shop' ], qr/^Paused/, 'pause CLUSTER');
-	succeeds([ 'status', @at, 'shop' ], qr/^ +"pgraftctl resume" ends the pause/m, 'the hint of a finding names a command');
+	succeeds([ 'status', @at, 'shop' ], qr/^ +"pgraftctl resume [^"]+" ends the pause/m, 'the hint of a finding names a command');
 	succeeds([ 'resume', @at, 'shop' ], qr/^Resumed/, 'resume CLUSTER');
 	refused([ $_, @at, 'shop', 'node2' ], 1, qr/member 2 .*Use --yes/s, "$_ CLUSTER NAME") for qw(reinit restart);
 	refused([ $_, '--yes', @at, 'shop' ], 1, qr/name of the cluster/, "$_ CLUSTER") for qw(remove restart switchover);

@@ -121,10 +121,10 @@ sub fall_behind
 		  . " FROM generate_series(0, pg_size_bytes('260MB') / pg_size_bytes(current_setting('wal_segment_size')))");
 	for my $id (1, 2)
 	{
-		my $line = q{warning: replication lag: node%d has not received 2\d\d MB of the primary's WAL\. \[receive_lag\]\n};
-		my $lines = sprintf($line x 2, 2, 3);
+		my $line = q{warning: replication lag: %s has not received 2\d\d MB of the primary's WAL\. \[receive_lag\]\n};
+		my $lines = join('|', sprintf($line x 2, 'node2', 'node3'), sprintf($line, 'Each of node2 and node3'));
 
-		eventually(sub { status($id) }, qr/^$lines    A failover /m, "status on server $id has a line with a code for each standby that lags");
+		eventually(sub { status($id) }, qr/^(?:$lines)    A failover /m, "status on server $id names, with a code, each standby that lags");
 	}
 	$cluster->eventually_is(3, 'SELECT lag_bytes >= 256 * 1048576 FROM pg_stat_pgraft_ha_members WHERE node_id = 3', 't', 'a standby knows its own lag');
 	like(status(2), qr/node3 .* \| +unknown \|/, "status shows another standby's lag as unknown");

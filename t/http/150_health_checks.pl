@@ -87,7 +87,7 @@ sub page
 		sub { ($page = page_of($standby))->{text} !~ /is not streaming/ && $page->{text} =~ /failure of 1 more member.*No problems were found/s });
 	like($page->{head}, qr{^Content-Type: text/html}m, 'a browser gets the status page');
 	like($page->{text}, qr{<html lang="en">.*<title>\S+ works</title>}s, 'the status page has a language and a title');
-	like($page->{text}, qr/node$primary is the primary of epoch \d+\.  The cluster tolerates the failure of 1 more member\.</,
+	like($page->{text}, qr/Clients can write to node$primary, the primary\.  The cluster tolerates the failure of 1 more member\.</,
 		'the status page names the primary and the fault tolerance');
 	like($page->{text}, qr/No problems were found\./, 'the status page of a healthy cluster reports no problems');
 	is(scalar(() = $page->{text} =~ /streams from the primary</g), 2, 'the status page lists the standbys');
@@ -222,10 +222,10 @@ sub fenced
 	my $state = $cluster->json_of($primary, '/patroni');
 	is("$state->{role} $state->{state}", 'demoted running', '/patroni reports a primary without a majority as demoted');
 	ok($state->{cluster_unlocked} && $state->{pause}, '/patroni reports a paused cluster without a primary');
-	like(page_of($primary)->{text}, qr{primary</td><td [^>]*>does not accept writes<},
+	like(page_of($primary)->{text}, qr{Nobody can write.*primary</td><td [^>]*>(?:does not accept writes|unknown)<}s,
 		'the status page of a primary without a majority says that it accepts no writes');
 	$cluster->wait_until('the page does not claim to know the cluster',
-		sub { page_of($primary)->{text} =~ m{<title>\S+ is unreachable</title>.*no contact with a majority}s });
+		sub { page_of($primary)->{text} =~ m{<title>\S+ accepts no writes</title>.*no contact with a majority}s });
 	return;
 }
 

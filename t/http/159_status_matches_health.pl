@@ -110,7 +110,7 @@ sub promotions_fail
 	cmp_ok($cluster->metric($standby, 'pgraft_without_primary_seconds'), '>=', $waited,
 		'the time without a primary keeps counting in the next attempt');
 	like(page_of($standby), qr/node$primary<\/th><td[^>]*>was the primary</, 'the page does not call the lost primary a standby');
-	unlike(page_of($standby), qr/>0 kB</, 'the page shows no distance from a primary that is not there');
+	unlike(page_of($standby), qr/>0 bytes</, 'the page shows no distance from a primary that is not there');
 
 	$cluster->pause_at($_) for $standby, $other;
 	my $old = $primary;

@@ -127,6 +127,7 @@ sub pattern
 	my ($line) = @_;
 
 	$line =~ s/(\d:\d\d)[.]\d+/$1/g;    # PostgreSQL omits a fraction of zero
+	$line =~ s/(\d:\d\d) [A-Z]+\)/$1)/g;    # the name of a time zone
 	$line =~ s/\d+/0/g;
 	$line =~ s/-{2,}/-/g;
 	$line =~ s/\s+/ /g;

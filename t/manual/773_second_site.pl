@@ -47,8 +47,8 @@ sub page
 # Commits still wait for the members of the first site.
 sub check_first_site
 {
-	my @rows = ('| 1 | db1 | 10.77.0.1:5432 | primary | steady | 2 | | t | | site=east |',
-		map { "| $_ | db$_ | 10.77.0.$_:5432 | standby | streaming | 2 | 0 | t | | site=east |" } 2, 3);
+	my @rows = ('| 1 | db1 | 10.77.0.1:5432 | primary | steady | 2 | | | t | | site=east |',
+		map { "| $_ | db$_ | 10.77.0.$_:5432 | standby | streaming | 2 | 0 bytes | 0 bytes | t | | site=east |" } 2, 3);
 
 	return step('deploy/second-site', { where => 'server 1', text => "pgraftctl status -D ~/ha\n", wanted => \@rows });
 }

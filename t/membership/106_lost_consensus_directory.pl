@@ -107,7 +107,7 @@ sub command_is_named
 		sub { index($cluster->ask(1, "SELECT hint FROM pgraft_health WHERE check_name = 'leader'") // '', $command) > 0 });
 	my (undef, undef, $error) = $cluster->try_query(1, "SELECT pgraft_kv_put('b', 'x')");
 	like($error, qr/had no leader.*HINT: .*\Q$command\E/s, 'errors name the command');
-	command_like([ 'pgraftctl', 'status', '-h', $node->host, '-p', $node->port ], qr/^critical: leader: .*\Q$command\E/ms, 'pgraftctl status names the command');
+	command_like([ 'pgraftctl', 'status', '-h', $node->host, '-p', $node->port ], qr/^critical: (?:leader|fault tolerance): .*\Q$command\E/ms, 'pgraftctl status names the command');
 	$cluster->wait_ok('the server log names the command', sub { slurp_file($node->logfile) =~ /has been without a leader for 10 s.*HINT: .*\Q$command\E/s });
 	return;
 }

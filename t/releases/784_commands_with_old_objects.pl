@@ -61,7 +61,7 @@ sub fail_over
 	succeeds([ 'stop', '-D', $data{$_} ], qr/./, "stop of member $_") for 3, 2, 1;
 	succeeds([ 'start', '-D', $data{$_} ], qr/./, "start of member $_") for 2, 3;
 	$cluster->wait_until('the two members have a leader', sub { $cluster->ask(2, 'SELECT pgraft_get_leader() IN (2, 3)') eq 't' });
-	succeeds([ 'status', at(2) ], qr/is paused.*node3.*^(critical|warning): /ms, 'status without a primary');
+	succeeds([ 'status', at(2) ], qr/node3.*^warning: [^\n]*is paused/ms, 'status without a primary');
 	succeeds([ 'members', at(2) ], qr/leader/, 'members without a primary');
 	refused([ qw(failover 2 --allow-data-loss), at(2) ], 1, qr/member 2 has WAL up to.*Use --yes/s,
 		'the survey of a forced failover');

@@ -59,7 +59,7 @@ sub wishes
 		'pgraftctl switchover --at schedules a switchover and names the time zone');
 	wait_scheduled($target, 'all members know what pgraftctl has scheduled');
 	command_like([ 'pgraftctl', 'status', '-d', $cluster->node($primary)->connstr('postgres') ],
-		qr/switchover to member $target is scheduled for 20\d\d-/, 'pgraftctl status shows the scheduled switchover');
+		qr/switchover to node$target is scheduled for 20\d\d-/, 'pgraftctl status shows the scheduled switchover');
 	command_fails_like([ @ctl, '--at', 'tomorrow', '--cancel' ], qr/cannot be used together/, '--cancel and --at cannot be combined');
 	command_like([ @ctl, '--cancel' ], qr/Cancelled/, 'pgraftctl switchover --cancel cancels the scheduled switchover');
 	command_like([ @ctl, '--cancel' ], qr/Nothing to do/, '--cancel without a scheduled switchover does nothing');

@@ -57,14 +57,14 @@ static const Case cases[] = {
 	"unknown | unknown | unknown | start failed | cannot stream from the primary | -"
 	},
 	{"primary in a minority", PGRAFT_HA_STEADY, &root, {.lacks_majority = 1, .own.refuses_writes = 1},
-	"unknown | unknown | unknown | running | does not accept writes | -"
+	"unknown | unknown | unknown | running | unknown | -"
 	},
 	{"reading the archive in a minority", PGRAFT_HA_STEADY, &streaming,
 		{.lacks_majority = 1, .own.lacks_stream = 1, .own.reads_archive = 1},
-		"unknown | unknown | unknown | in archive recovery | is not streaming | -"
+		"unknown | unknown | unknown | in archive recovery | unknown | -"
 	},
 	{"standby in a minority", PGRAFT_HA_STEADY, &streaming, {.lacks_majority = 1, .is_seen_streaming = 1},
-	"unknown | unknown | unknown | running | is not streaming | -"
+	"unknown | unknown | unknown | running | unknown | -"
 	},
 	{"replaying the archive before its promotion", PGRAFT_HA_ASSIGNED, &root,
 		{.own.refuses_writes = 1, .own.lacks_stream = 1, .own.reads_archive = 1},
@@ -115,11 +115,11 @@ static const Case cases[] = {
 	},
 	{"reading the archive without a primary", PGRAFT_HA_STEADY, &streaming,
 		{.upstream_is_unreachable = 1, .own.lacks_stream = 1, .own.reads_archive = 1},
-		"streaming | unknown | unknown | in archive recovery | is not streaming | -"
+		"streaming | unknown | unknown | in archive recovery | unknown | -"
 	},
 	{"connected to a frozen primary", PGRAFT_HA_STEADY, &streaming,
 		{.upstream_is_unreachable = 1, .is_seen_streaming = 1},
-		"streaming | unknown | unknown | running | is not streaming | -"
+		"streaming | unknown | unknown | running | unknown | -"
 	},
 	{"cascaded", PGRAFT_HA_STEADY, &cascaded, {0},
 	"streaming | streaming | streaming | streaming | streams from the relay of its site | -"
@@ -142,13 +142,13 @@ static const Case cases[] = {
 	},
 	{"disconnected from a dead primary", PGRAFT_HA_STEADY, &streaming,
 		{.upstream_is_unreachable = 1, .own.lacks_stream = 1},
-		"streaming | unknown | unknown | running | is not streaming | -"
+		"streaming | unknown | unknown | running | unknown | -"
 	},
 	{"behind a frozen relay", PGRAFT_HA_STEADY, &cascaded, {.upstream_is_unreachable = 1},
-	"streaming | unknown | unknown | running | is not streaming | -"
+	"streaming | unknown | unknown | running | unknown | -"
 	},
 	{"streaming when the epoch ended", PGRAFT_HA_SEALING, &streaming, {0},
-	"streaming | unknown | unknown | running | is not streaming | -"
+	"streaming | unknown | unknown | running | unknown | -"
 	},
 	{"reconnected a moment ago", PGRAFT_HA_STEADY, &lagging, {.is_seen_streaming = 1},
 	"streaming | streaming | streaming | streaming | streams from the primary | -"

@@ -35,7 +35,8 @@ enum
 	PART_HA,					/* in HA mode: the members, or all as JSON */
 	PART_CONSENSUS,				/* the same of a cluster without it */
 	PART_NOTES,
-	PART_PROBLEMS,
+	PART_SUMMARY,				/* no row if the server gives none */
+	PART_PROBLEMS,				/* in its place */
 	N_PARTS
 };
 
@@ -48,14 +49,17 @@ enum
 	STATE_TITLE
 };
 
-/* Columns of PART_PROBLEMS */
+/* Columns of PART_PROBLEMS and PART_SUMMARY */
 enum
 {
 	PROBLEM_STATUS,
 	PROBLEM_CHECK,
 	PROBLEM_DETAIL,
 	PROBLEM_HINT,
-	PROBLEM_CODE
+	PROBLEM_CODE,
+	SUMMARY_EFFECTS,			/* only in PART_SUMMARY, from here on */
+	SUMMARY_VERDICT,
+	SUMMARY_UNKNOWN
 };
 
 typedef struct View
@@ -78,21 +82,28 @@ static void show_status(PGconn *connection, const CtlOptions *options, const Vie
 static int	show(PGconn *connection, const CtlOptions *options, const View *view);
 static int	read_state(PGconn *connection, const CtlOptions *options, const View *view,
 					   PGresult **parts);
+static void print_table(PGconn *connection, const CtlOptions *options, const View *view,
+						const PGresult *members, PGresult *const *parts);
 static void print_notes(const CtlOptions *options, const PGresult *notes);
-static void print_problems(const PGresult *problems);
+static void print_problems(const CtlOptions *options, const PGresult *problems);
+static void print_hint(const CtlOptions *options, const char *hint);
+static bool works_through_any_member(const char *command);
 
 const CtlCommand ctl_cmd_status = {
 	.name = "status",
 	.group = CTL_GROUP_SHOW,
 	.arguments = "[CLUSTER]",
 	.summary = "show members, roles, timelines, lag and problems",
-	.details = "Shows the members as the connected server knows them, with their roles, timelines and "
-	"lag in bytes.  Below the table it lists each problem on a line, with its health code in brackets and "
-	"usually a hint.  A member that is being cloned is listed with the progress of its copy.  A server"
-	" that has just started says so.  Exit status 0 does not mean that the cluster is "
-	"healthy.\n"
-	"JSON and YAML have one object with the members, the problems and the state of the "
-	"cluster.  TSV and CSV have only the members.\n"
+	.details = "Says first whether anybody can write, or that the connected server does not know.  Then it shows "
+	"the members with their roles and timelines.  `Receive lag` is the WAL that a standby has not received, and "
+	"`Replay lag` all that it has not replayed.\n"
+	"Below the table it lists each cause of a problem once, with its health code in brackets, a hint, and the "
+	"codes of its effects.  A member that is being cloned is listed with the progress of its copy.  "
+	"Exit status 0 does not mean that the cluster is healthy.\n"
+	"JSON and YAML have one object with the members, the failed checks in `problems`, and the state of the "
+	"cluster.  Its `summary` has the first line and the causes, and `writable` is `yes`, `no` or `unknown`.  "
+	"TSV and CSV have only the members.  In all four, `Lag (bytes)` is the receive lag.\n"
+	"A server of release 1.6, or a role without `pgraft_monitor`, gives each finding instead of the summary.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "status -h db1 --watch 5",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
@@ -181,11 +192,13 @@ const CtlCommand ctl_cmd_members = {
 	" FROM pgraft_ha_members() m JOIN json_each(current_setting('pgraft.display_states')::json) d (id, words)" \
 	" ON d.id = m.node_id::text)"
 
-#define MEMBERS_WITH_LAG(lag) \
+#define STANDBY_LAG(value, title) " CASE WHEN m.role <> 'primary' THEN " value " END AS \"" title "\""
+
+#define MEMBERS_WITH_LAG(lags, more) \
 	"SELECT m.node_id AS \"Member\", m.name AS \"Name\", m.host || ':' || m.port::text AS \"Host\"," \
 	" m.role AS \"Role\", m.status_state AS \"State\"," \
-	TIMELINE " CASE WHEN m.role = 'primary' THEN NULL ELSE " lag " END AS \"Lag (bytes)\"," \
-	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS \
+	TIMELINE lags "," \
+	" m.synchronous AS \"Sync\"," SINCE("c.health", "c.last_contact") PENDING_RESTART TAGS more \
 	" FROM pg_stat_pgraft_ha h, " MEMBERS " m" \
 	" LEFT JOIN pg_stat_pgraft_members c ON c.node_id = m.node_id ORDER BY m.node_id"
 
@@ -193,8 +206,12 @@ const CtlCommand ctl_cmd_members = {
  * Programs get a number or null.  People could take an empty cell for no lag, so the table has a
  * text, which is padded to align like a number.
  */
-#define HA_MEMBERS MEMBERS_WITH_LAG("m.lag_bytes")
-#define HA_TABLE MEMBERS_WITH_LAG("format('%11s', coalesce(m.lag_bytes::text, 'unknown'))")
+#define HA_MEMBERS \
+	MEMBERS_WITH_LAG(STANDBY_LAG("m.lag_bytes", "Lag (bytes)"), "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
+#define SIZE_TEXT(bytes) "format('%10s', coalesce(pg_size_pretty(" bytes "), 'unknown'))"
+#define HA_TABLE \
+	MEMBERS_WITH_LAG(STANDBY_LAG(SIZE_TEXT("m.lag_bytes"), "Receive lag") "," \
+					 STANDBY_LAG(SIZE_TEXT("m.replay_lag_bytes"), "Replay lag"), "")
 
 #define CONSENSUS_MEMBERS \
 	"SELECT node_id AS \"Member\", name AS \"Name\", address || ':' || port::text AS \"Address\"," \
@@ -234,6 +251,18 @@ const CtlCommand ctl_cmd_members = {
 #define ROWS_WITHOUT_NULLS(rows) \
 	"SELECT coalesce(json_agg(json_strip_nulls(row_to_json(rows))), '[]') FROM (" rows ") rows"
 
+/* What src/health concludes for people.  It is null on a server of 1.6. */
+#define SUMMARY "nullif(current_setting('pgraft.health_summary', true), '')::json"
+
+/* A row for each cause, or one with a null status. */
+#define CAUSES \
+	"WITH s AS MATERIALIZED (SELECT " SUMMARY " AS s)" \
+	" SELECT c ->> 'status', c ->> 'check_name', c ->> 'detail', c ->> 'hint', c ->> 'code'," \
+	" (SELECT string_agg('[' || e || ']', ' ') FROM json_array_elements_text(c -> 'effects') e)," \
+	" s ->> 'verdict', s ->> 'unknown'" \
+	" FROM s LEFT JOIN json_array_elements(s -> 'causes') WITH ORDINALITY causes (c, n) ON true" \
+	" WHERE s IS NOT NULL ORDER BY n"
+
 /* Only the finding about the majority reports that the state of other members is unknown. */
 #define FINDINGS \
 	"SELECT status, check_name, detail, hint, code FROM pgraft_health_findings() WITH ORDINALITY" \
@@ -259,12 +288,10 @@ static const View status_view = {
 	" 'cluster', current_setting('pgraft.cluster_id'),"
 	" 'system_identifier', " SYSTEM_IDENTIFIER ","
 	" 'epoch', epoch, 'phase', phase, 'paused', paused, 'scheduled_at', scheduled_at,"
-	" 'scheduled_target', scheduled_target, 'problems', " PROBLEMS_AS_JSON ") FROM pg_stat_pgraft_ha",
+	" 'scheduled_target', scheduled_target, 'problems', " PROBLEMS_AS_JSON ", 'summary', " SUMMARY ") FROM pg_stat_pgraft_ha",
 	.consensus_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(CONSENSUS_MEMBERS) ","
-	" 'problems', " PROBLEMS_AS_JSON ")",
-	.notes = "SELECT 'The cluster is paused.  No automatic failover happens until', 'resume'"
-	" FROM pg_stat_pgraft_ha WHERE paused"
-	" UNION ALL SELECT 'A switchover' || coalesce(' to member ' || scheduled_target::text, '')"
+	" 'problems', " PROBLEMS_AS_JSON ", 'summary', " SUMMARY ")",
+	.notes = "SELECT 'A switchover' || coalesce(' to ' || (SELECT name FROM pg_stat_pgraft_members WHERE node_id = scheduled_target), '')"
 	" || ' is scheduled for ' || scheduled_at::text || '.  To cancel it, run', 'switchover --cancel'"
 	" FROM pg_stat_pgraft_ha WHERE scheduled_at IS NOT NULL"
 	" UNION ALL SELECT detail, NULL FROM pgraft_health, pg_stat_pgraft_ha h"
@@ -362,15 +389,7 @@ show(PGconn *connection, const CtlOptions *options, const View *view)
 		else if (options->format != CTL_PRETTY)
 			ctl_print_rows(connection, members, options->format, NULL);
 		else
-		{
-			if (!view->notes_below)
-				print_notes(options, parts[PART_NOTES]);
-			ctl_print_rows(connection, members, CTL_PRETTY, PQgetvalue(state, 0, STATE_TITLE));
-			if (view->notes_below)
-				print_notes(options, parts[PART_NOTES]);
-			if (view->problems)
-				print_problems(parts[PART_PROBLEMS]);
-		}
+			print_table(connection, options, view, members, parts);
 	}
 	for (int i = 0; i < N_PARTS; i++)
 		PQclear(parts[i]);
@@ -390,10 +409,11 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 		[PART_HA] = json ? view->ha_json : options->format != CTL_PRETTY ? view->tsv : view->table,
 		[PART_CONSENSUS] = json ? view->consensus_json : CONSENSUS_MEMBERS,
 		[PART_NOTES] = view->notes,
+		[PART_SUMMARY] = CAUSES,
 		[PART_PROBLEMS] = ctl_is_too_old(ctl_objects_version(connection)) ? FAILED_CHECKS : FINDINGS
 	};
 	int			n = options->format != CTL_PRETTY ? PART_NOTES :
-		view->problems ? N_PARTS : PART_PROBLEMS;
+		view->problems ? N_PARTS : PART_SUMMARY;
 	int			session = 0;
 	CtlWait		wait = ctl_begin_wait(NULL, LOAD_MS, CTL_POLL_MS);
 
@@ -413,6 +433,26 @@ read_state(PGconn *connection, const CtlOptions *options, const View *view, PGre
 	}
 }
 
+/* Prints the members for people, with all that belongs above and below them. */
+static void
+print_table(PGconn *connection, const CtlOptions *options, const View *view, const PGresult *members,
+			PGresult *const *parts)
+{
+	const PGresult *summary = view->problems && PQntuples(parts[PART_SUMMARY]) > 0 ? parts[PART_SUMMARY] : NULL;
+
+	if (summary != NULL)
+		printf("%s\n", PQgetvalue(summary, 0, SUMMARY_VERDICT));
+	if (!view->notes_below)
+		print_notes(options, parts[PART_NOTES]);
+	ctl_print_rows(connection, members, CTL_PRETTY, PQgetvalue(parts[PART_STATE], 0, STATE_TITLE));
+	if (view->notes_below)
+		print_notes(options, parts[PART_NOTES]);
+	if (view->problems)
+		print_problems(options, summary != NULL ? summary : parts[PART_PROBLEMS]);
+	if (summary != NULL && !PQgetisnull(summary, 0, SUMMARY_UNKNOWN))
+		printf("unknown: %s\n", PQgetvalue(summary, 0, SUMMARY_UNKNOWN));
+}
+
 static void
 print_notes(const CtlOptions *options, const PGresult *notes)
 {
@@ -426,14 +466,11 @@ print_notes(const CtlOptions *options, const PGresult *notes)
 	}
 }
 
-/*
- * Prints each finding on a line, the critical ones first.  Findings with the same hint have it
- * once, below the last.
- */
+/* Prints each problem on a line.  Neighbors with the same hint have it once, below the last. */
 static void
-print_problems(const PGresult *problems)
+print_problems(const CtlOptions *options, const PGresult *problems)
 {
-	for (int i = 0; i < PQntuples(problems); i++)
+	for (int i = 0; i < PQntuples(problems) && !PQgetisnull(problems, i, PROBLEM_STATUS); i++)
 	{
 		const char *hint = PQgetvalue(problems, i, PROBLEM_HINT);
 
@@ -444,6 +481,47 @@ print_problems(const PGresult *problems)
 		putchar('\n');
 		if (hint[0] != '\0' &&
 			(i + 1 == PQntuples(problems) || strcmp(hint, PQgetvalue(problems, i + 1, PROBLEM_HINT)) != 0))
-			printf("    %s\n", hint);
+			print_hint(options, hint);
+		if (PQnfields(problems) > SUMMARY_EFFECTS && !PQgetisnull(problems, i, SUMMARY_EFFECTS))
+			printf("    This also causes: %s\n", PQgetvalue(problems, i, SUMMARY_EFFECTS));
 	}
+}
+
+/* Prints a hint.  Its commands for the whole cluster get this run's connection options. */
+static void
+print_hint(const CtlOptions *options, const char *hint)
+{
+	const char *opening = "\"pgraftctl ";
+	const char *begin;
+	const char *end;
+
+	printf("    ");
+	while ((begin = strstr(hint, opening)) != NULL && (end = strchr(begin + 1, '"')) != NULL)
+	{
+		const char *words = begin + strlen(opening);
+		const char *command = psprintf("%.*s", (int) (end - words), words);
+
+		if (works_through_any_member(command))
+			printf("%.*s\"%s\"", (int) (begin - hint), hint, ctl_command(options, command));
+		else
+			printf("%.*s", (int) (end + 1 - hint), hint);
+		hint = end + 1;
+	}
+	printf("%s\n", hint);
+}
+
+/* Returns whether a command acts on the cluster, and has no connection options yet. */
+static bool
+works_through_any_member(const char *command)
+{
+	static const char *const names[] = {
+		"cancel-restore", "check", "commit-alone", "config", "history", "maintenance", "reinit", "remove",
+		"restart", "resume", "switchover"
+	};
+	size_t		length = strcspn(command, " ");
+
+	for (size_t i = 0; i < lengthof(names); i++)
+		if (strlen(names[i]) == length && strncmp(command, names[i], length) == 0)
+			return strstr(command, " -D ") == NULL && strstr(command, " -h ") == NULL;
+	return false;
 }
