@@ -237,6 +237,7 @@ typedef struct PgraftNetPeerStats
 	raft_id		id;
 	int			connected;		/* boolean: outgoing usable */
 	int			inbound;		/* boolean: peer's connection to us is up */
+	bool		has_stopped;	/* its process has ended: see peer.c */
 	unsigned long bytes_sent;
 	unsigned long bytes_received;
 	unsigned long messages_sent;

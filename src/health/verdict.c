@@ -144,7 +144,7 @@ has_stopped(const HealthContext *context, uint32 member)
 {
 	for (int i = 0; i < context->members.n_members; i++)
 		if (context->members.members[i].member.id == member)
-			return context->members.members[i].has_net && false;
+			return context->members.members[i].has_net && context->members.members[i].net.has_stopped;
 	return false;
 }
 

@@ -17,6 +17,7 @@
 
 #include "net_internal.h"
 
+static void note_orderly_close(const PgraftConn *conn);
 static void accepted_ended(PgraftConn *conn, PgraftConnState state, PgraftEnd why,
 						   const char *reason);
 
@@ -34,6 +35,8 @@ pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 	vsnprintf(reason, sizeof(reason), format, args);
 	va_end(args);
 
+	if (why == END_CLOSED && state == CONN_OPEN)
+		note_orderly_close(conn);
 	if (conn->peer != NULL)
 	{
 		pgraft_peer_end_conn(conn, why, "%s", reason);
@@ -54,6 +57,18 @@ pgraft_conn_end(PgraftConn *conn, PgraftEnd why, const char *format,...)
 		accepted_ended(conn, state, why, reason);
 	if (linger && conn->state == CONN_CLOSING)
 		pgraft_conn_continue_closing(conn);
+}
+
+/* Records that a peer has closed a connection itself.  After a reset, the socket has no peer address. */
+static void
+note_orderly_close(const PgraftConn *conn)
+{
+	PgraftPeer *peer = conn->peer != NULL ? conn->peer : pgraft_peer_find(conn->net, conn->id);
+	struct sockaddr_storage address;
+	socklen_t	length = sizeof(address);
+
+	if (peer != NULL && getpeername(conn->fd, (struct sockaddr *) &address, &length) == 0)
+		peer->has_closed = true;
 }
 
 /* Reports the end of an accepted connection.  `state` is the one that it had before. */

@@ -259,6 +259,8 @@ struct PgraftPeer
 	raft_time	bulk_at;		/* no bulk dialing before */
 	bool		wait_resolver;	/* the round begins when the name is known */
 	bool		reported_refused;	/* peer_down(refused) was called */
+	bool		has_closed;		/* it has closed a connection, without a reset */
+	bool		fell_silent;	/* before the main connection ended */
 	char		logged[REASON_SIZE];	/* last failure that was logged */
 
 	/*

@@ -17,6 +17,9 @@
  * breaks, a probe finds out the same.  A probe is a TCP connection that is closed as
  * soon as it is established.
  *
+ * A firewall can refuse connections too, but it resets the open ones or lets them fall silent.  So
+ * people are told that a peer has stopped only if it has also closed a connection while it answered.
+ *
  * All this happens in the thread of the event loop.  Dialing never blocks: resolve.c
  * looks up the names, and the last good answer is used until a newer one arrives.
  *
@@ -38,6 +41,7 @@
 #define SECOND_PAUSE_MS 10		/* doubled from here on */
 #define LASTING_MS 1000			/* a connection that stood so long was no
 								 * accident */
+#define SILENT_MS 1000			/* a ping was unanswered for so long */
 #define FREE_QUICK_BREAKS 3		/* so many shorter ones are dialed again at
 								 * once */
 #define STALE_DIAL_MS 50		/* an attempt older than this is aborted when
@@ -395,6 +399,7 @@ pgraft_peer_hello_reply(PgraftConn *conn, const PgraftFrameHeader *header,
 	peer->stood = true;
 	peer->failures = 0;
 	peer->reported_refused = false;
+	peer->has_closed = peer->stats.has_stopped = false;
 	peer->logged[0] = '\0';
 	peer->stats.connects++;
 	peer->stats.last_error[0] = '\0';
@@ -412,6 +417,7 @@ pgraft_peer_handshake_done(PgraftPeer *peer)
 	PgraftConn *main = peer->main;
 
 	peer->reported_refused = false;
+	peer->has_closed = peer->stats.has_stopped = false;
 	peer->quick_breaks = 0;
 
 	/* what we have may lead to a process that is gone: let its host say so */
@@ -553,6 +559,7 @@ main_lost(PgraftPeer *peer, PgraftConn *conn, const char *reason)
 
 	if (peer->bulk != NULL)
 		pgraft_peer_end_conn(peer->bulk, END_QUIET, "main connection lost");
+	peer->fell_silent = conn->ping_outstanding && net->now >= conn->ping_sent_at + SILENT_MS;
 	if (net->now - conn->opened_at >= LASTING_MS)
 		peer->quick_breaks = 0;
 	else
@@ -585,6 +592,7 @@ round_failed(PgraftPeer *peer, const char *reason)
 	/* where it never was, nobody need be */
 	if (!pgraft_endpoint_is_proven(peer))
 		proves = false;
+	peer->stats.has_stopped = proves && peer->has_closed && !peer->fell_silent;
 	peer->stats.connect_failures++;
 	strlcpy(peer->stats.last_error, reason, sizeof(peer->stats.last_error));
 	if (!peer->at_hint)
