@@ -31,7 +31,7 @@ function showState() {
   document.getElementById('silent').hidden = !reason;
   if (!reason) return;
   setText('reason', reason);
-  setText('age', `The information below is ${describeDuration(age())} old.`);
+  setText('age', `Its data is ${describeDuration(age())} old.`);
 }
 
 function setText(id, text) {

@@ -34,7 +34,7 @@ pgraft_http_begin_page(StringInfo text, const PgraftHttpView *view, const char *
 	/* the age is outside the alert, or screen readers would repeat it */
 	appendStringInfoString(text, "</h1>\n<div id=\"silent\" hidden>\n"
 						   "<p role=\"alert\"><strong>This page is out of date.</strong> <span id=\"reason\"></span></p>\n"
-						   "<p id=\"age\">The information below is more than 10 seconds old.</p>\n"
+						   "<p id=\"age\">Its data is more than 10 seconds old.</p>\n"
 						   "<p id=\"others\">");
 	append_links(text, view);
 	appendStringInfoString(text, "</p>\n</div>\n<main>\n");
@@ -67,7 +67,7 @@ append_links(StringInfo text, const PgraftHttpView *view)
 
 		if (url == NULL || member->member.id == (uint32) pgraft_node_id)
 			continue;
-		appendStringInfo(text, "%s<a href=\"", any ? ", " : "Other members' pages: ");
+		appendStringInfo(text, "%s<a href=\"", any ? ", " : "Other members: ");
 		pgraft_html_text(text, url);
 		appendStringInfoString(text, "\">");
 		pgraft_html_text(text, member->member.name);
