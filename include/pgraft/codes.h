@@ -189,6 +189,7 @@
 	X(PGRAFT_CODE_SETTINGS_LOST, "settings_lost") \
 	X(PGRAFT_CODE_UNREADABLE_FILES, "unreadable_files") \
 	X(PGRAFT_CODE_ELECTION_TIMEOUTS_DIFFER, "election_timeouts_differ") \
+	X(PGRAFT_CODE_CLOCKS_DIFFER, "clocks_differ") \
 	X(PGRAFT_CODE_DISK_HANGS, "disk_hangs") \
 	X(PGRAFT_CODE_POSTMASTER_HANGS, "postmaster_hangs") \
 	X(PGRAFT_CODE_PORT_UNREACHABLE, "port_unreachable") \

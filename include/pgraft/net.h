@@ -146,6 +146,12 @@ typedef struct PgraftNetCallbacks
 	void		(*claimant_frame) (void *context, const PgraftFrameHeader *header,
 								   const unsigned char *payload, const char *host);
 
+	/*
+	 * Optional.  A peer's wall clock has shown `date`, in milliseconds since
+	 * the Unix epoch, at some moment from the poll at `since` until now.
+	 */
+	void		(*peer_date) (void *context, raft_id peer, raft_time date, raft_time since);
+
 	void		(*log) (void *context, PgraftNetLogLevel level, const char *message);
 } PgraftNetCallbacks;
 

@@ -12,8 +12,6 @@
  */
 #include "postgres.h"
 
-#include <time.h>
-
 #include "datatype/timestamp.h"
 
 #include "pgraft/backup_keys.h"
@@ -56,7 +54,7 @@ check_repository(HealthContext *context, uint32 member)
 	while (state < PGRAFT_N_REPOSITORY_STATES && strcmp(word, pgraft_repository_states[state]) != 0)
 		state++;
 	if (state == PGRAFT_N_REPOSITORY_STATES ||
-		checked_at < (int64) time(NULL) - PGRAFT_REPOSITORY_REPORT_SECONDS)
+		checked_at < pgraft_health_time(context, member) - PGRAFT_REPOSITORY_REPORT_SECONDS)
 		FIND(context, PGRAFT_CODE_REPOSITORY_UNCHECKED, member, NULL);
 	else if (state != PGRAFT_REPOSITORY_OK)
 		FIND(context, codes[state], member, NULL);
@@ -94,7 +92,7 @@ check_schedule(HealthContext *context)
 		return;
 	failed = pgraft_health_stored(PGRAFT_BACKUP_FAILED_KEY);
 	last = strtoll(pgraft_health_stored(PGRAFT_BACKUP_LAST_KEY), NULL, 10);
-	hours = ((int64) time(NULL) - Max(last, 0)) / SECS_PER_HOUR;
+	hours = (pgraft_health_time(context, 0) - Max(last, 0)) / SECS_PER_HOUR;
 	check_running_job(context);
 	if (pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY)[0] != '\0')
 		FIND(context, PGRAFT_CODE_BACKUP_FROM_PRIMARY, 0,
@@ -123,7 +121,8 @@ check_running_job(HealthContext *context)
 
 	if (sscanf(pgraft_health_stored(PGRAFT_BACKUP_RUNNING_KEY), PGRAFT_BACKUP_RUNNING_FORMAT,
 			   &member, &pid, &renewed_at, &seconds) == 4 &&
-		time(NULL) - renewed_at > seconds && pgraft_health_answers(context, (uint32) member))
+		pgraft_health_time(context, (uint32) member) - renewed_at > seconds &&
+		pgraft_health_answers(context, (uint32) member))
 		FIND(context, PGRAFT_CODE_BACKUP_STALLED, 0, pgraft_member_name((uint32) member), NUMBER(pid),
-			 NUMBER(time(NULL) - renewed_at));
+			 NUMBER(pgraft_health_time(context, (uint32) member) - renewed_at));
 }

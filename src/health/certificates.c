@@ -32,8 +32,12 @@ pgraft_check_certificates(HealthContext *context)
 	{
 		PgraftFinding *finding = lfirst(cell);
 		PgraftCode	code = finding->rule->code;
+		const PgraftMemberClock *clock = pgraft_clock_of(&context->members.clocks, finding->member);
 		const char *paths;
 
+		if (clock != NULL && clock->state == PGRAFT_CLOCK_DIFFERS && finding->hint != NULL)
+			finding->hint = psprintf("First check the clock of %s, which differs from the others.  %s",
+									 pgraft_member_name(finding->member), finding->hint);
 		if (finding->member != context->self)
 			continue;
 		if (code == PGRAFT_CODE_TLS_FAULT)

@@ -85,6 +85,7 @@ static const Check checks[] = {
 	{"settings", HA_ONLY | SECOND_HAND, pgraft_check_settings, NULL, NULL},
 	{"configuration files", BOTH_MODES, pgraft_check_config_files, NULL, NULL},
 	{"election timeout", BOTH_MODES | SECOND_HAND, pgraft_check_election_timeouts, NULL, NULL},
+	{"clocks", BOTH_MODES, pgraft_check_clocks, NULL, NULL},
 	{"login roles", HA_ONLY, pgraft_check_login_roles, NULL, NULL},
 	{"background workers", HA_ONLY, pgraft_check_other_workers, NULL, NULL},
 	{"developer settings", HA_ONLY, pgraft_check_developer_settings, NULL, NULL}

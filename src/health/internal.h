@@ -19,6 +19,7 @@
  *		slots.c			finds slots that hold much WAL, or have lost it
  *		sites.c			checks of standby sites
  *		settings.c		checks of settings
+ *		clocks.c		finds wrong wall clocks
  *		certificates.c	describes problems with certificates
  *		backups.c		finds failed and overdue backups
  *		restore_test.c	shows the last proof that a backup can be restored
@@ -267,6 +268,14 @@ extern void pgraft_check_proxies(HealthContext *context);
 
 /* Checks for session state in transaction pools.  There is no row without any. */
 extern void pgraft_check_session_state(HealthContext *context);
+
+/* ---- clocks.c ---- */
+
+/* Checks that the members' wall clocks agree.  There is no row in a cluster of one. */
+extern void pgraft_check_clocks(HealthContext *context);
+
+/* Returns the Unix time by a member's clock.  For 0 or an unknown clock, it returns the cluster's. */
+extern int64 pgraft_health_time(const HealthContext *context, uint32 member);
 
 /* ---- certificates.c ---- */
 

@@ -47,7 +47,7 @@ pgraft_check_restore_test(HealthContext *context)
 
 	(void) sscanf(pgraft_health_stored(PGRAFT_TEST_SCHEDULE_KEY), "%9d %12lld", &days, &since);
 	if (context->findings == NIL && days > 0 &&
-		((int64) time(NULL) - Max(since, context->health->proven_at)) / SECS_PER_DAY >= days)
+		(pgraft_health_time(context, 0) - Max(since, context->health->proven_at)) / SECS_PER_DAY >= days)
 		FIND(context, PGRAFT_CODE_RESTORE_TEST_OVERDUE, 0, NUMBER(days), proof);
 	if (days > 0 || context->health->proven_at > 0)
 		context->fine = proof;

@@ -61,6 +61,15 @@ static const PgraftHealthRule rules[] = {
 		.detail = "The members have different values of \"pgraft.election_timeout\": $1.",
 		.hint = "Set \"pgraft.election_timeout\" to one value on all members, and restart those that change.",
 	},
+	{.code = PGRAFT_CODE_CLOCKS_DIFFER, .check = "clocks", .severity = PGRAFT_WARNING,
+		.meaning = "The members' clocks differ by more than 3 s.  A wrong clock on the primary makes a restore to a "
+		"time end at the wrong commit.",
+		.detail = "$1.",
+		.hint = "On $2, run \"sudo timedatectl set-ntp true\", and check the result with \"timedatectl status\".  "
+		"A container has the clock of its host.",
+		.advice = "On the machines that the finding names, run \"sudo timedatectl set-ntp true\", and check the result "
+		"with \"timedatectl status\".  A container has the clock of its host.",
+	},
 	{.code = PGRAFT_CODE_DISK_HANGS, .check = "member progress", .severity = PGRAFT_WARNING,
 		.meaning = "A member's disk does not answer.  Critical on the primary.",
 		.detail = "$N$1 has a disk that does not answer.",

@@ -19,9 +19,16 @@
 
 #include <errno.h>
 #include <sys/epoll.h>
+#include <time.h>
 #include <unistd.h>
 
+#include "pgraft/bytes.h"
+
 #include "net_internal.h"
+
+/* The parts of a ping's token (wire.c) */
+#define PING_DATE (((raft_u64) 1 << 44) - 1)
+#define PING_MARK ((raft_u64) 0xDA7ED << 44)
 
 #define DISCARD_MAX_BYTES (256 * 1024)
 
@@ -268,12 +275,30 @@ void
 pgraft_conn_send_ping(PgraftConn *conn)
 {
 	unsigned char payload[PING_BYTES];
+	struct timespec now;
 
-	conn->ping_token = pgraft_net_random(conn->net);
+	clock_gettime(CLOCK_REALTIME, &now);
+	pgraft_put_u64(payload, PING_MARK | (((raft_u64) now.tv_sec * 1000 + (raft_u64) now.tv_nsec / 1000000) & PING_DATE));
+	memcpy(&conn->ping_token, payload, PING_BYTES);
 	conn->ping_sent_at = conn->net->now;
 	conn->ping_sent_us = pgraft_net_clock_us();
 	conn->ping_outstanding = true;
-	memcpy(payload, &conn->ping_token, PING_BYTES);
 	if (pgraft_conn_send(conn, PGRAFT_FRAME_PING, payload, PING_BYTES))
 		(void) pgraft_conn_write(conn);
+}
+
+/*
+ * The sender has read the date after our answer to its previous ping, which bounds any delay.  That one must
+ * have had the mark, too, because a random token can have it by chance.
+ */
+void
+pgraft_conn_hear_date(PgraftConn *conn, const unsigned char *ping)
+{
+	const PgraftNetCallbacks *callbacks = &conn->net->callbacks;
+	raft_u64	token = pgraft_get_u64(ping);
+	bool		is_dated = (token & ~PING_DATE) == PING_MARK && conn->claimant[0] == '\0';
+
+	if (is_dated && conn->dated_ping_at != 0 && callbacks->peer_date != NULL)
+		callbacks->peer_date(callbacks->context, conn->id, token & PING_DATE, conn->dated_ping_at);
+	conn->dated_ping_at = is_dated ? conn->net->now : 0;
 }

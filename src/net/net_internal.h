@@ -213,6 +213,8 @@ typedef struct PgraftConn
 	raft_u64	answered_us;	/* when the last ping that was answered had
 								 * left */
 	raft_u64	ping_token;
+	raft_time	dated_ping_at;	/* accepted: when its last ping arrived, if
+								 * that had a date; else 0 */
 } PgraftConn;
 
 /* ----------------------------------------------------------------
@@ -405,8 +407,11 @@ extern void pgraft_conn_fill_header(const PgraftConn *conn, PgraftFrameType type
 /* Marks the connection as open after its handshake.  Its identity fields must be filled in. */
 extern void pgraft_conn_open(PgraftConn *conn);
 
-/* Sends a ping, and records when. */
+/* Sends a ping with the date, and records when.  The last one must have been answered. */
 extern void pgraft_conn_send_ping(PgraftConn *conn);
+
+/* Passes the date in a ping to the host.  Call it before the ping is answered. */
+extern void pgraft_conn_hear_date(PgraftConn *conn, const unsigned char *ping);
 
 /* Makes the next poll handle the connection at once, for work that epoll would not report. */
 extern void pgraft_conn_mark_ready(PgraftConn *conn);
@@ -561,7 +566,7 @@ extern void pgraft_listener_hello(PgraftConn *conn, const PgraftFrameHeader *hea
 /* Ensures that the next poll is due no later than `when`. */
 extern void pgraft_net_due(PgraftNet *net, raft_time when);
 
-/* Returns a pseudo-random number, for jitter and ping tokens only. */
+/* Returns a pseudo-random number, for jitter only. */
 extern raft_u64 pgraft_net_random(PgraftNet *net);
 
 /* Returns the monotonic clock in microseconds.  Timers use the host's time instead. */

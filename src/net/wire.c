@@ -47,7 +47,8 @@
  *	12		cluster_id, name, address: each one byte of length, then the bytes
  *			without NUL; no control characters
  *
- * PING and PONG payload: 8 bytes that PONG repeats.
+ * PING and PONG payload: 8 bytes that PONG repeats.  The upper 20 bits are 0xDA7ED, and the others are the
+ * sender's date in milliseconds since the Unix epoch.  Release 1.6 sends a random number.
  *
  * RAFT payload: see wire_message.c.
  *
