@@ -21,7 +21,8 @@
 static bool is_reserved(const char *name);
 
 const char *const ctl_tunable_names[CTL_N_TUNABLES] = {
-	"default_pool_size", "min_pool_size", "server_lifetime", "server_idle_timeout", "max_db_connections"
+	"default_pool_size", "min_pool_size", "server_lifetime", "server_idle_timeout", "max_db_connections",
+	"max_client_conn"
 };
 
 bool
@@ -104,6 +105,7 @@ ctl_default_tunables(const CtlProxy *proxy, CtlPort port, int *tunables)
 	tunables[CTL_SERVER_LIFETIME] = 3600;
 	tunables[CTL_SERVER_IDLE_TIMEOUT] = 600;
 	tunables[CTL_MAX_DB_CONNECTIONS] = 0;
+	tunables[CTL_MAX_CLIENT_CONN] = CTL_MAX_CLIENTS;
 	for (int i = 0; i < CTL_N_TUNABLES; i++)
 	{
 		const char *value = ctl_pgbouncer_setting(proxy, ctl_tunable_names[i]);

@@ -111,7 +111,7 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 	appendPQExpBuffer(text, "unix_socket_dir = %s\nunix_socket_mode = 0700\n", sockets);
 	appendPQExpBuffer(text, "auth_type = hba\nauth_hba_file = %s/" CTL_RULES_FILE "\n", proxy->directory);
 	appendPQExpBuffer(text, "auth_file = %s/" CTL_USERS_FILE "\nauth_query = %s\n", proxy->directory, LOOKUP);
-	appendPQExpBuffer(text, "pool_mode = %s\nmax_client_conn = " CppAsString2(CTL_MAX_CLIENTS) "\n",
+	appendPQExpBuffer(text, "pool_mode = %s\n",
 					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
 	if (proxy->version >= CTL_PGBOUNCER_PREPARES)
 		appendPQExpBufferStr(text, "max_prepared_statements = 200\n");

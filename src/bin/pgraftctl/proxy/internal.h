@@ -114,6 +114,7 @@ typedef enum CtlTunable
 	CTL_SERVER_LIFETIME,
 	CTL_SERVER_IDLE_TIMEOUT,
 	CTL_MAX_DB_CONNECTIONS,
+	CTL_MAX_CLIENT_CONN,
 	CTL_N_TUNABLES
 } CtlTunable;
 
@@ -354,6 +355,14 @@ extern bool ctl_can_close_sockets(const CtlProxy *proxy, const CtlPooler *pooler
 /* Closes the connections in the chosen rows of SHOW SOCKETS.  Returns false if there is no way to do that. */
 extern bool ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PGresult *sockets,
 							  const bool *chosen);
+
+/* ---- file_limit.c ---- */
+
+/* Raises the soft limit of open files, which the PgBouncers inherit, as far as the hard one allows. */
+extern void ctl_raise_file_limit(void);
+
+/* Returns how many of the wanted clients a PgBouncer has descriptors for.  Warns once if that is fewer. */
+extern int	ctl_fit_clients(int wanted);
 
 /* ---- watch.c ---- */
 

@@ -15,7 +15,6 @@
 #include "pgraftctl.h"
 
 #include <fcntl.h>
-#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -24,9 +23,7 @@
 
 #define START_POLL_MS 2
 #define RESTART_MS 1000			/* between two starts of a PgBouncer */
-#define WANTED_FILES 32768
 
-static void raise_file_limit(void);
 static bool open_console(const CtlPooler *pooler, PGconn **console);
 static PQExpBuffer database_command(const char *verb, const char *database);
 static void send_pause(CtlPooler *pooler, const char *command);
@@ -119,7 +116,6 @@ ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler)
 	pooler->starts_at = ctl_now_ms() + RESTART_MS;
 	if (!ctl_write_pooler_config(proxy, pooler))
 		return false;
-	raise_file_limit();
 	memset(&pooler->child, 0, sizeof(pooler->child));
 	pooler->child.output = CTL_OUTPUT_LOGGED;
 	ctl_spawn(&pooler->child, argv);
@@ -135,18 +131,6 @@ ctl_start_pooler(const CtlProxy *proxy, CtlPooler *pooler)
 		pg_log_error_hint("Check the names and values of --pgbouncer-setting.  PgBouncer's own message is above.");
 	(void) ctl_end_child(&pooler->child, SIGKILL);
 	return false;
-}
-
-/* PgBouncer needs a file for each client, and keeps the limit that it inherits. */
-static void
-raise_file_limit(void)
-{
-	struct rlimit limit;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= WANTED_FILES)
-		return;
-	limit.rlim_cur = Min(limit.rlim_max, WANTED_FILES);
-	(void) setrlimit(RLIMIT_NOFILE, &limit);
 }
 
 /* Replaces a connection to the console.  Returns whether the new one is open. */

@@ -296,6 +296,7 @@ choose_tunables(const CtlPooler *pooler, int *tunables)
 		sharers += other != pooler && other->config.port == pooler->config.port &&
 			other->route.server == route->server;
 	ctl_default_tunables(proxy, pooler->config.port, tunables);
+	tunables[CTL_MAX_CLIENT_CONN] = ctl_fit_clients(tunables[CTL_MAX_CLIENT_CONN]);
 	if (route->server != CTL_NO_SERVER)
 		room = ctl_fit_pool_size(&ctl_servers[route->server], route->sessions,
 								 pooler->earlier_load.largest_pool, pooler->load.largest_pool);
