@@ -26,6 +26,7 @@
 #include "pqexpbuffer.h"
 
 #include "util/memory.h"
+#include "util/sizes.h"
 #include "util/util.h"
 
 /* exit codes, documented in --help */

@@ -101,10 +101,11 @@ ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 const CtlDisk *
 ctl_find_full_disk(const CtlPlan *plan)
 {
-	uint64		free_bytes;
+	PgraftRoom	room;
 
 	for (int i = 0; i < plan->n_disks; i++)
-		if (ctl_free_space(plan->disks[i].directory, &free_bytes) && free_bytes < plan->disks[i].reserve)
+		if (pgraft_measure_room(plan->disks[i].directory, &room) &&
+			!pgraft_room_takes(&room, plan->disks[i].reserve))
 			return &plan->disks[i];
 	return NULL;
 }
@@ -346,12 +347,15 @@ bool
 ctl_can_restore_beside(const char *data_directory, bool is_delta)
 {
 	const CtlPaths *paths = ctl_paths(data_directory);
-	uint64		free_bytes;
+	PgraftRoom	room;
+	CtlSize		size;
 
-	return !is_delta && exists(data_directory, CTL_CONTROL_FILE) && exists(data_directory, "pg_wal") &&
-		ctl_directory_is_empty(paths->tablespaces) && ctl_read_link(paths->wal) == NULL &&
-		ctl_free_space(data_directory, &free_bytes) &&
-		free_bytes / 2 >= ctl_tree_size(psprintf("%s/base/.", data_directory));
+	if (is_delta || !exists(data_directory, CTL_CONTROL_FILE) || !exists(data_directory, "pg_wal") ||
+		!ctl_directory_is_empty(paths->tablespaces) || ctl_read_link(paths->wal) != NULL ||
+		!pgraft_measure_room(data_directory, &room))
+		return false;
+	size = ctl_size_of_copy(CTL_WORDS(psprintf("%s/base/.", data_directory)), 0, data_directory);
+	return room.free_bytes / 2 >= size.most && room.free_inodes / 2 >= size.inodes;
 }
 
 /* Makes sure that the old data never starts, and removes its WAL.  Returns false after an error message. */

@@ -455,11 +455,11 @@ typedef struct CtlSpace
 /* One file system of those that a copy goes to. */
 typedef struct CtlDisk
 {
-	dev_t		device;
 	const char *directory;
-	uint64		needed;
-	uint64		free;
-	uint64		old;			/* of data that the copy replaces */
+	PgraftRoom	room;
+	double		best_share;		/* see ctl_best_share() */
+	CtlSize		needed;
+	CtlSize		old;			/* of data that the copy replaces */
 	uint64		reserve;		/* with less free space, it counts as full */
 } CtlDisk;
 
@@ -470,6 +470,8 @@ typedef struct CtlPlan
 	int			n_disks;
 	CtlDisk    *disks;
 	uint64		segment_size;
+	bool		fits_without_old;	/* else the old data is never removed
+									 * first */
 } CtlPlan;
 
 /* Returns a disk of the plan that is nearly full now, or NULL. */

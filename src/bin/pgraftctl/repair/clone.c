@@ -105,7 +105,7 @@ try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, 
 
 	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
 		return CTL_TRANSFER_FAILED;
-	remove_old = remove_old || source->lacks_room;
+	remove_old = remove_old || (source->lacks_room && plan.fits_without_old);
 	kept = keeps_old ? ctl_size_to_keep(data_directory, &parent) : 0;
 	if (keeps_old && (remove_old || (kept > 0 && !ctl_leaves_room(&plan, parent, kept))))
 		return CTL_TRANSFER_NO_ROOM;
@@ -184,11 +184,12 @@ old_data_is_in_the_way(const CtlPlan *plan)
 
 	if (disk == NULL)
 		return false;
-	if (disk->old >= disk->free / USEFUL_SHARE)
+	if (plan->fits_without_old && (disk->old.most >= disk->room.free_bytes / USEFUL_SHARE ||
+								   disk->old.inodes >= disk->room.free_inodes / USEFUL_SHARE))
 		return true;
 	pg_log_error("the copy has filled the disk of \"%s\"", disk->directory);
 	pg_log_error_detail("The old data takes only %llu MB there, so it is not removed.",
-						(unsigned long long) (disk->old / MEGABYTE));
+						(unsigned long long) (disk->old.most / MEGABYTE));
 	pg_log_error_hint("The disk must hold the WAL that the primary writes during a copy.  Enlarge it, or reduce the load.");
 	return false;
 }

@@ -11,6 +11,9 @@
  * A tablespace goes to the directory that it has on this member.  A new tablespace goes to
  * the same path as on the primary, as when PostgreSQL replays its creation.
  *
+ * On a disk that compresses, sizes are estimates (util/sizes.c).  A copy is tried if it fits by the lower
+ * one.  The old data is removed first only if the copy then fits by both, with a margin.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -31,20 +34,25 @@
 #include "server/server.h"
 
 #define SEGMENTS 3				/* WAL of the copy, at least */
+#define BYTES_PER_INODE 1024	/* at least, by the rows that the catalogs
+								 * have for each file */
 
 static uint64 free_space(const char *directory, const char *name);
 static CtlTransfer query_source(const char *conninfo, CtlPlan *plan);
 static bool take_spaces(const PGresult *result, CtlPlan *plan);
 static bool choose_directories(const char *data_directory, CtlPlan *plan);
 static bool check_writable(const char *directory, const char *what);
-static bool add_to_disk(CtlPlan *plan, const char *directory, uint64 needed, uint64 old);
-static uint64 old_size(const char *data_directory);
+static bool measure_disks(const char *data_directory, const char *conninfo, CtlPlan *plan);
+static CtlDisk *find_disk(CtlPlan *plan, const char *directory);
+static bool fits_beside(const CtlDisk *disk, uint64 segments);
+static bool fits_without_old(const CtlDisk *disk);
+static bool check_fit(const CtlDisk *disk);
+static char **list_old_data(const char *data_directory);
 
 bool
 ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node_id, CtlPlan *plan,
 			  bool *remove_old)
 {
-	const char *wal = ctl_paths(data_directory)->wal;
 	CtlTransfer asked = CTL_TRANSFER_STALLED;
 	uint64		segments;
 
@@ -52,59 +60,143 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 	ctl_await_test_end(data_directory);
 	for (int i = 0; i < CTL_ATTEMPTS && asked == CTL_TRANSFER_STALLED && !ctl_end_requested; i++)
 		asked = query_source(ctl_name_clone(conninfo, node_id), plan);
-	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan))
+	if (asked != CTL_TRANSFER_DONE || !choose_directories(data_directory, plan) ||
+		!measure_disks(data_directory, conninfo, plan))
 		return false;
-	plan->disks = pg_malloc0(sizeof(CtlDisk) * (plan->n + 2));
 	segments = plan->segment_size * SEGMENTS;
-	if (!add_to_disk(plan, data_directory, 0, 0) ||
-		!add_to_disk(plan, access(wal, F_OK) == 0 ? wal : data_directory, segments,
-					 ctl_tree_size(psprintf("%s/.", wal))))
-		return false;
-	for (int i = 0; i < plan->n; i++)
+	plan->fits_without_old = true;
+	for (CtlDisk *disk = plan->disks; disk < plan->disks + plan->n_disks; disk++)
 	{
-		const CtlSpace *space = &plan->spaces[i];
-		char	   *old = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
-
-		if (!add_to_disk(plan, space->directory, space->size,
-						 space->location != NULL ? ctl_tree_size(old) : old_size(data_directory)))
+		/*
+		 * half of the margin of fits_beside(), so that a server there can
+		 * still write
+		 */
+		disk->reserve = disk->needed.least / 20 + segments;
+		if (!check_fit(disk))
 			return false;
+		plan->fits_without_old = plan->fits_without_old && fits_without_old(disk);
+		*remove_old = *remove_old || (disk->old.most > 0 && !fits_beside(disk, segments));
 	}
-	for (int i = 0; i < plan->n_disks; i++)
-	{
-		CtlDisk    *disk = &plan->disks[i];
-
-		/* half of the margin below, so that a server there can still write */
-		disk->reserve = disk->needed / 20 + segments;
-		if (disk->needed > disk->free + disk->old)
-		{
-			pg_log_error("a copy of the primary does not fit into \"%s\"", disk->directory);
-			pg_log_error_detail("The copy needs %llu MB.  %llu MB are free, and the old data takes %llu MB.",
-								(unsigned long long) (disk->needed / MEGABYTE),
-								(unsigned long long) (disk->free / MEGABYTE),
-								(unsigned long long) (disk->old / MEGABYTE));
-			return false;
-		}
-
-		/* the primary grows while it is copied */
-		if (disk->needed + disk->needed / 10 + segments > disk->free)
-			*remove_old = disk->old > 0 || *remove_old;
-	}
+	*remove_old = *remove_old && plan->fits_without_old;
 	return true;
 }
 
 bool
 ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 size)
 {
-	CtlPlan		larger = *plan;
+	PgraftRoom	room;
 
-	larger.disks = pg_malloc0(sizeof(CtlDisk) * (plan->n_disks + 1));
-	memcpy(larger.disks, plan->disks, sizeof(CtlDisk) * plan->n_disks);
-	if (!add_to_disk(&larger, directory, size, 0))
+	if (!pgraft_measure_room(directory, &room))
+		return ctl_fail("could not read the free space of \"%s\": %m", directory);
+	for (int i = 0; i < plan->n_disks; i++)
+		if (pgraft_room_is_shared(&plan->disks[i].room, &room))
+			size += plan->disks[i].needed.most;
+	return pgraft_room_takes(&room, size);
+}
+
+/* Finds the disks of the copy, with what it needs and replaces on each.  Returns false after an error. */
+static bool
+measure_disks(const char *data_directory, const char *conninfo, CtlPlan *plan)
+{
+	const char *wal = ctl_paths(data_directory)->wal;
+	uint64		segments = plan->segment_size * SEGMENTS;
+	uint64		total = segments;
+	CtlDisk    *disk;
+
+	plan->disks = pg_malloc0(sizeof(CtlDisk) * (plan->n + 2));
+	if (find_disk(plan, data_directory) == NULL ||
+		(disk = find_disk(plan, access(wal, F_OK) == 0 ? wal : data_directory)) == NULL)
 		return false;
-	for (int i = 0; i < larger.n_disks; i++)
-		if (larger.disks[i].needed > larger.disks[i].free)
+	for (int i = 0; i < plan->n; i++)
+	{
+		total += plan->spaces[i].size;
+		if (find_disk(plan, plan->spaces[i].directory) == NULL)
 			return false;
+	}
+
+	/* samples and counts take time, so a disk with ample room gets none */
+	for (int i = 0; i < plan->n_disks; i++)
+		if (plan->disks[i].room.free_bytes / 2 < total)
+			plan->disks[i].best_share = ctl_best_share(plan->disks[i].directory);
+	ctl_add_size(&disk->needed, (CtlSize) {segments, segments, SEGMENTS});
+	ctl_add_size(&disk->old, ctl_size_to_free(CTL_WORDS(psprintf("%s/.", wal)), disk->best_share));
+	for (const CtlSpace *space = plan->spaces; space < plan->spaces + plan->n; space++)
+	{
+		char	   *version = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
+		CtlSize		size = {space->size, space->size, 0};
+
+		if ((disk = find_disk(plan, space->directory)) == NULL)
+			return false;
+		if (disk->best_share < 1 || disk->room.free_inodes < total / BYTES_PER_INODE)
+			size = ctl_size_of_space(conninfo, space, disk->best_share);
+		ctl_add_size(&disk->needed, size);
+		ctl_add_size(&disk->old, ctl_size_to_free(space->location != NULL ? CTL_WORDS(version) :
+												  list_old_data(data_directory), disk->best_share));
+	}
 	return true;
+}
+
+/* Returns the plan's disk for a directory, which it adds if need be, or NULL after an error message. */
+static CtlDisk *
+find_disk(CtlPlan *plan, const char *directory)
+{
+	CtlDisk		found = {.directory = directory, .best_share = 1};
+
+	if (!pgraft_measure_room(directory, &found.room))
+	{
+		pg_log_error("could not read the free space of \"%s\": %m", directory);
+		return NULL;
+	}
+	for (int i = 0; i < plan->n_disks; i++)
+		if (pgraft_room_is_shared(&plan->disks[i].room, &found.room))
+			return &plan->disks[i];
+	plan->disks[plan->n_disks] = found;
+	return &plan->disks[plan->n_disks++];
+}
+
+/* Returns whether the copy fits beside the old data, even though the primary grows while it is copied. */
+static bool
+fits_beside(const CtlDisk *disk, uint64 segments)
+{
+	return disk->needed.least + disk->needed.least / 10 + segments <= disk->room.free_bytes &&
+		disk->needed.inodes + disk->needed.inodes / 10 <= disk->room.free_inodes;
+}
+
+/* Returns whether the copy fits once the old data is removed, whichever way the disk compresses. */
+static bool
+fits_without_old(const CtlDisk *disk)
+{
+	uint64		margin = disk->best_share < 1 ? disk->needed.least / 10 : 0;
+
+	return disk->needed.least + margin <= disk->room.free_bytes + disk->old.least &&
+		disk->needed.most + margin <= disk->room.free_bytes + disk->old.most &&
+		disk->needed.inodes <= disk->room.free_inodes + disk->old.inodes;
+}
+
+/* Returns whether the copy is worth trying, beside the old data or in its place.  Prints an error if not. */
+static bool
+check_fit(const CtlDisk *disk)
+{
+	const PgraftRoom *room = &disk->room;
+
+	if (fits_without_old(disk) ||
+		(disk->needed.least <= room->free_bytes && disk->needed.inodes <= room->free_inodes))
+		return true;
+	pg_log_error("a copy of the primary does not fit into \"%s\"", disk->directory);
+	if (disk->needed.inodes > room->free_inodes + disk->old.inodes)
+		pg_log_error_detail("The copy needs " UINT64_FORMAT " inodes.  " UINT64_FORMAT " are free, and the old data takes "
+							UINT64_FORMAT ".", disk->needed.inodes, room->free_inodes, disk->old.inodes);
+	else if (disk->best_share < 1)
+		pg_log_error_detail("Compressed, the copy needs " UINT64_FORMAT " to " UINT64_FORMAT " MB.  " UINT64_FORMAT
+							" MB are free, and the old data takes " UINT64_FORMAT " to " UINT64_FORMAT " MB.",
+							disk->needed.least / MEGABYTE, disk->needed.most / MEGABYTE, room->free_bytes / MEGABYTE,
+							disk->old.least / MEGABYTE, disk->old.most / MEGABYTE);
+	else
+		pg_log_error_detail("The copy needs " UINT64_FORMAT " MB.  " UINT64_FORMAT " MB are free, and the old data takes "
+							UINT64_FORMAT " MB.", disk->needed.most / MEGABYTE, room->free_bytes / MEGABYTE,
+							disk->old.most / MEGABYTE);
+	pg_log_error_hint("Enlarge the disk, or raise its quota if it has one.");
+	return false;
 }
 
 uint64
@@ -253,41 +345,17 @@ check_writable(const char *directory, const char *what)
 	return ctl_fail("cannot write to the %s \"%s\": %m", what, directory);
 }
 
-static bool
-add_to_disk(CtlPlan *plan, const char *directory, uint64 needed, uint64 old)
-{
-	CtlDisk    *disks = plan->disks;
-	struct stat status;
-	uint64		free_bytes;
-	int			i;
-
-	if (stat(directory, &status) != 0 || !ctl_free_space(directory, &free_bytes))
-		return ctl_fail("could not read the free space of \"%s\": %m", directory);
-	for (i = 0; i < plan->n_disks && disks[i].device != status.st_dev; i++)
-		;
-	if (i == plan->n_disks)
-	{
-		disks[i].device = status.st_dev;
-		disks[i].directory = directory;
-		disks[i].free = free_bytes;
-		plan->n_disks++;
-	}
-	disks[i].needed += needed;
-	disks[i].old += old;
-	return true;
-}
-
-/* Without WAL and tablespaces, which are links or counted apart. */
-static uint64
-old_size(const char *data_directory)
+/* Lists the old data without WAL, which is counted apart. */
+static char **
+list_old_data(const char *data_directory)
 {
 	char	   *log_directory = ctl_log_directory(data_directory);
-	char	  **names = ctl_list_directory(data_directory);
-	uint64		size = 0;
+	char	  **paths = ctl_list_directory(data_directory);
+	int			n = 0;
 
-	for (char **name = names; *name != NULL; name++)
+	for (char **name = paths; *name != NULL; name++)
 		if (strcmp(*name, "pg_wal") != 0 && ctl_is_data(*name, log_directory))
-			size += ctl_tree_size(psprintf("%s/%s", data_directory, *name));
-	ctl_free_list(names);
-	return size;
+			paths[n++] = psprintf("%s/%s", data_directory, *name);
+	paths[n] = NULL;
+	return paths;
 }

@@ -37,8 +37,9 @@ static char *wanted_copy(const char *data_directory);
 static char *waiver_path(const char *data_directory);
 static void report_lack_of_space(const char *data_directory, const char *copy);
 static void suggest_waiver(const char *data_directory);
-static uint64 size_of_data(const char *data_directory);
-static uint64 size_of_entries(const char *directory);
+static CtlSize size_of_data(const char *data_directory, const char *parent);
+static char **add_entries(char **paths, int *n, const char *directory);
+static char **add_path(char **paths, int *n, char *path);
 static bool is_kept(const char *name);
 static bool copy_data(const char *from, const char *to);
 static bool copy_tablespaces(const char *from, const char *to);
@@ -156,7 +157,7 @@ ctl_size_to_keep(const char *data_directory, char **parent)
 	if (copy == NULL)
 		return 0;
 	*parent = ctl_parent(copy);
-	return size_of_data(data_directory);
+	return size_of_data(data_directory, *parent).most;
 }
 
 bool
@@ -223,18 +224,22 @@ waiver_path(const char *data_directory)
 bool
 ctl_has_room_to_save(const char *data_directory, const char *copy)
 {
-	uint64		free_bytes;
+	CtlSize		size = size_of_data(data_directory, ctl_parent(copy));
+	CtlSize		half = ctl_size_of_copy(CTL_WORDS(psprintf("%s.half", copy)), 0, ctl_parent(copy));
+	PgraftRoom	room;
 
-	return ctl_free_space(ctl_parent(copy), &free_bytes) &&
-		free_bytes + ctl_tree_size(psprintf("%s.half", copy)) >= size_of_data(data_directory);
+	return pgraft_measure_room(ctl_parent(copy), &room) && room.free_bytes + half.most >= size.most &&
+		room.free_inodes + half.inodes >= size.inodes;
 }
 
 static void
 report_lack_of_space(const char *data_directory, const char *copy)
 {
+	CtlSize		size = size_of_data(data_directory, ctl_parent(copy));
+
 	pg_log_error("a failover has discarded transactions that this server has, and there is no space to keep its data");
-	pg_log_error_detail("A copy needs %llu MB of free space in \"%s\".",
-						(unsigned long long) (size_of_data(data_directory) / MEGABYTE), ctl_parent(copy));
+	pg_log_error_detail("A copy needs " UINT64_FORMAT " MB of free space in \"%s\", and " UINT64_FORMAT " inodes.",
+						size.most / MEGABYTE, ctl_parent(copy), size.inodes);
 	suggest_waiver(data_directory);
 }
 
@@ -245,35 +250,42 @@ suggest_waiver(const char *data_directory)
 					  ctl_program(), ctl_shell_word(data_directory));
 }
 
-/* Returns a tenth more than the copy needs, because the member must keep working. */
-static uint64
-size_of_data(const char *data_directory)
+/* Returns a tenth more than a copy in `parent` needs, because the member must keep working. */
+static CtlSize
+size_of_data(const char *data_directory, const char *parent)
 {
 	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
-	uint64		size = size_of_entries(data_directory) + size_of_entries(ctl_paths(data_directory)->wal);
+	int			n = 0;
+	char	  **paths = add_entries(add_entries(NULL, &n, data_directory), &n, ctl_paths(data_directory)->wal);
+	CtlSize		size;
 
 	for (char **name = names; *name != NULL; name++)
-		size += ctl_tree_size(psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
+		paths = add_path(paths, &n, psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
+	size = ctl_size_of_copy(paths != NULL ? paths : CTL_WORDS(NULL), 0, parent);
 	ctl_free_list(names);
-	return size + size / 10;
+	return (CtlSize) {size.least + size.least / 10, size.most + size.most / 10, size.inodes + size.inodes / 10};
 }
 
-static uint64
-size_of_entries(const char *directory)
+/* Adds what a saved copy keeps of a directory to a list of *n paths, and returns the list. */
+static char **
+add_entries(char **paths, int *n, const char *directory)
 {
 	char	  **names = ctl_list_directory(directory);
-	uint64		size = 0;
 
 	for (char **name = names; *name != NULL; name++)
-	{
-		char	   *path = psprintf("%s/%s", directory, *name);
-
 		if (is_kept(*name))
-			size += ctl_tree_size(path);
-		pg_free(path);
-	}
+			paths = add_path(paths, n, psprintf("%s/%s", directory, *name));
 	ctl_free_list(names);
-	return size;
+	return paths;
+}
+
+static char **
+add_path(char **paths, int *n, char *path)
+{
+	paths = pg_realloc(paths, sizeof(char *) * (*n + 2));
+	paths[(*n)++] = path;
+	paths[*n] = NULL;
+	return paths;
 }
 
 /* Returns false for what may be on other disks, for temporary files, and for a new copy of the primary. */

@@ -200,6 +200,11 @@ extern bool ctl_leaves_room(const CtlPlan *plan, const char *directory, uint64 s
 /* Returns a sum of the free space on the server's disks, which only serves to notice a change. */
 extern uint64 ctl_total_free_space(const char *data_directory);
 
+/* ---- copy_size.c ---- */
+
+/* Returns the room that a tablespace of the source takes on a disk with that best share (sizes.h). */
+extern CtlSize ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share);
+
 /* ---- transfer.c ---- */
 
 typedef struct CtlSourceWal

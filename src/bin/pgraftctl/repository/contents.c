@@ -14,7 +14,6 @@
  */
 #include "pgraftctl.h"
 
-#include <sys/statvfs.h>
 #include <time.h>
 
 #include "pgraft/backup_keys.h"
@@ -26,6 +25,7 @@
 #define RECENT_BYTES (UINT64CONST(16) << 30)
 
 /* The room for WAL is a tenth of the volume, but no more than this. */
+#define LEAST_INODES 2000		/* for two backups of an empty database */
 #define MAX_RESERVE (UINT64CONST(16) << 30)
 
 /* The position comes first, so that each older segment has its status by then. */
@@ -167,13 +167,13 @@ is_filling(const CtlStanza *stanza, int repository)
 {
 	const char *path = ctl_repository_directory(NULL, repository);
 	uint64		full = 0;
-	struct statvfs disk;
+	PgraftRoom	room;
 
-	if (path == NULL || statvfs(path, &disk) != 0)
+	if (path == NULL || !pgraft_measure_room(path, &room))
 		return false;
 	for (int i = 0; i < stanza->n_backups; i++)
 		if (stanza->backups[i].repository == repository && stanza->backups[i].is_full)
 			full = stanza->backups[i].stored_size;
-	return (uint64) disk.f_bavail * disk.f_frsize < 2 * full +
-		Min((uint64) disk.f_blocks * disk.f_frsize / 10, MAX_RESERVE);
+	return room.free_bytes < 2 * full + Min(room.total_bytes / 10, MAX_RESERVE) ||
+		room.free_inodes < LEAST_INODES;
 }

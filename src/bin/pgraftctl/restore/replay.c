@@ -44,6 +44,7 @@ ctl_plan_replay(CtlReplay *replay, const CtlTarget *target)
 	CtlTarget	checked = *target;
 
 	*stanza = ctl_read_stanza(NULL);
+	replay->stanza = stanza;
 
 	/* a replacement locks the old members out before its recovery */
 	checked.checks_all_wal |= replay->replaces_source;

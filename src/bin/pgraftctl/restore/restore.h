@@ -244,6 +244,7 @@ typedef struct CtlReplay
 	bool		allows_loss;
 	bool		replaces_source;	/* and will continue its archive */
 
+	const CtlStanza *stanza;
 	CtlRecovery recovery;
 	bool		is_refused;		/* a retry would fail, too */
 	CtlLimits	limits;
@@ -324,6 +325,18 @@ extern bool ctl_check_member_recovers(const char *directory, const CtlRecovery *
  * that.
  */
 extern bool ctl_write_recovery_settings(const char *directory, const CtlRecovery *recovery);
+
+/* ---- backup_size.c ---- */
+
+/*
+ * Returns the room that a backup takes when it is restored into a directory.  `member` is a data directory
+ * with similar data, or NULL.
+ */
+extern CtlSize ctl_size_of_backup(const CtlStanza *stanza, const CtlBackup *backup, const char *directory,
+								  const char *member);
+
+/* Checks that a backup fits in the place of a member's data, if it has any.  Prints an error if not. */
+extern bool ctl_check_backup_fits(const CtlStanza *stanza, const CtlBackup *backup, const char *member);
 
 /* ---- abandoned.c ---- */
 

@@ -28,7 +28,7 @@
 static int	run_open(CtlOptions *options);
 static int	run_remove(CtlOptions *options);
 static bool check_directory(const char *directory);
-static bool check_space(const char *directory, const CtlReplay *replay);
+static bool check_space(const char *directory, const CtlReplay *replay, const char *member);
 static bool open_server(const char *directory, CtlReplay *replay);
 
 static const CtlCommand open_command = {
@@ -87,7 +87,8 @@ run_open(CtlOptions *options)
 
 	/* a server that the options name has chosen the program already */
 	ctl_given_target.command_line = options->connects_locally ? NULL : options->command_line;
-	ctl_exit_unless(ctl_plan_replay(&replay, &ctl_given_target) && check_space(directory, &replay) &&
+	ctl_exit_unless(ctl_plan_replay(&replay, &ctl_given_target) &&
+					check_space(directory, &replay, cluster.directory) &&
 					ctl_make_directory(directory, 0700) &&
 					ctl_write_file(psprintf("%s/" PGRAFT_SCRATCH_FILE, directory), "", 0600));
 	if (!ctl_fetch_backup(&replay) || !ctl_configure_scratch(&replay, cluster.libraries, cluster.directory) ||
@@ -142,16 +143,22 @@ check_directory(const char *directory)
 
 /* Checks that the backup leaves a tenth of its size free, because a member may use the same disk. */
 static bool
-check_space(const char *directory, const CtlReplay *replay)
+check_space(const char *directory, const CtlReplay *replay, const char *member)
 {
-	uint64		needed = replay->recovery.backup->size + replay->recovery.backup->size / 10;
-	uint64		free_bytes;
+	const char *place = ctl_exists(directory, ".") ? directory : ctl_parent(directory);
+	CtlSize		size = ctl_size_of_backup(replay->stanza, replay->recovery.backup, place, member);
+	CtlSize		present = ctl_size_of_copy(CTL_WORDS(psprintf("%s/.", directory)), 0, place);
+	uint64		needed = size.most + size.most / 10;
+	PgraftRoom	room;
 
-	if (!ctl_free_space(ctl_exists(directory, ".") ? directory : ctl_parent(directory), &free_bytes))
+	if (!pgraft_measure_room(place, &room))
 		return ctl_fail("could not access the parent of \"%s\": %m", directory);
-	return free_bytes + ctl_tree_size(directory) >= needed ||
+	if (room.free_inodes + present.inodes < size.inodes + size.inodes / 10)
+		return ctl_fail("the backup needs about " UINT64_FORMAT " inodes, but \"%s\" has only " UINT64_FORMAT,
+						size.inodes + size.inodes / 10, directory, room.free_inodes);
+	return room.free_bytes + present.most >= needed ||
 		ctl_fail("the backup needs " UINT64_FORMAT " MB, but \"%s\" has only " UINT64_FORMAT " MB of free space",
-				 needed / MEGABYTE, directory, free_bytes / MEGABYTE);
+				 needed / MEGABYTE, directory, room.free_bytes / MEGABYTE);
 }
 
 /*

@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 #include <sys/mman.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "pgraft/restore_test_keys.h"
@@ -22,6 +21,7 @@
 #include "restore/test.h"
 
 #define LEAST_RESERVE (128 * (uint64) MEGABYTE)
+#define RESERVED_INODES 1000
 #define WAL_ROOM (64 * (uint64) MEGABYTE)
 #define MEMORY_TO_BEGIN (320 * (uint64) MEGABYTE)
 #define MEMORY_TO_CONTINUE (128 * (uint64) MEGABYTE)
@@ -70,22 +70,32 @@ ctl_find_member_need(const CtlRestoreTest *test)
 const char *
 ctl_find_test_room(CtlRestoreTest *test)
 {
-	struct statvfs disk;
+	PgraftRoom	room;
 	uint64		free_bytes;
 	uint64		needed = 0;
+	uint64		inodes = 0;
 
-	if (statvfs(test->directory, &disk) != 0)
+	if (!pgraft_measure_room(test->directory, &room))
 		return "the free space was unknown";
-	free_bytes = (uint64) disk.f_bavail * disk.f_frsize;
-	test->reserve = ((uint64) (disk.f_blocks - disk.f_bfree) * disk.f_frsize + free_bytes) / 5;
+	free_bytes = room.free_bytes;
+	test->reserve = room.total_bytes / 5;
 	test->reserve = Max(Min(test->reserve, free_bytes / 2), LEAST_RESERVE);
 	for (int i = 0; i < test->stanza.n_repositories; i++)
 	{
 		const CtlBackup *backup = ctl_last_backup(&test->stanza, test->stanza.repositories[i].key, false);
+		CtlSize		size;
 
-		if (backup != NULL)
-			needed = Max(needed, backup->size + backup->size / 10 + WAL_ROOM);
+		if (backup == NULL)
+			continue;
+
+		/* the lower estimate will do, because the guard watches the disk */
+		size = ctl_size_of_backup(&test->stanza, backup, test->directory, test->member);
+		needed = Max(needed, size.least + size.least / 10 + WAL_ROOM);
+		inodes = Max(inodes, size.inodes + RESERVED_INODES);
 	}
+	if (room.free_inodes < inodes)
+		return psprintf("the disk had " UINT64_FORMAT " free inodes, and the test needs " UINT64_FORMAT,
+						room.free_inodes, inodes);
 	if (free_bytes < needed + test->reserve)
 		return psprintf("the disk had " UINT64_FORMAT " MB of free space, and the test needs " UINT64_FORMAT
 						" MB and a reserve of " UINT64_FORMAT " MB",
@@ -138,13 +148,13 @@ ctl_guard_test(CtlRestoreTest *test)
 static const char *
 find_shortage(const CtlRestoreTest *test)
 {
-	uint64		free_bytes;
+	PgraftRoom	room;
 
 	if (ctl_end_requested)
 		return "it was interrupted";
-	if (!ctl_free_space(test->directory, &free_bytes))
+	if (!pgraft_measure_room(test->directory, &room))
 		return "its directory was gone";
-	if (free_bytes < test->reserve)
+	if (room.free_bytes < test->reserve || room.free_inodes < RESERVED_INODES / 2)
 		return "the disk was filling up";
 	return ctl_available_memory("") < MEMORY_TO_CONTINUE ? LACKS_MEMORY : NULL;
 }

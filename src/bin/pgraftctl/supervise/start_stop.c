@@ -285,11 +285,15 @@ warn_of_full_disk(const char *data_directory)
 
 	for (size_t i = 0; i < lengthof(paths); i++)
 	{
-		uint64		bytes;
+		PgraftRoom	room;
 
-		if (!ctl_free_space(paths[i], &bytes) || bytes >= LEAST_FREE_BYTES)
+		if (!pgraft_measure_room(paths[i], &room) || pgraft_room_takes(&room, LEAST_FREE_BYTES))
 			continue;
-		pg_log_warning("the disk of \"%s\" has only %d MB of free space", paths[i], (int) (bytes / MEGABYTE));
+		if (room.free_inodes == 0)
+			pg_log_warning("the disk of \"%s\" has no free inodes", paths[i]);
+		else
+			pg_log_warning("the disk of \"%s\" has only %d MB of free space", paths[i],
+						   (int) (room.free_bytes / MEGABYTE));
 		pg_log_warning_hint("Free some disk space, or enlarge the disk.  A full disk stops the server.");
 		return true;
 	}

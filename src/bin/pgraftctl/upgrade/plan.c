@@ -27,6 +27,7 @@
 #include "server/server.h"
 #include "upgrade/upgrade.h"
 
+#define CATALOG_INODES 320		/* of one database */
 #define CATALOG_MB 16			/* of each database, at least */
 #define SPARE_MB 64
 
@@ -43,7 +44,8 @@ static void check_directories(const CtlUpgrade *upgrade);
 static bool check_names(const CtlUpgrade *upgrade);
 static bool check_members(PGconn *connection);
 static bool check_space(const CtlUpgrade *upgrade, PGconn *connection);
-static bool check_free_space(const CtlUpgrade *upgrade, uint64 megabytes);
+static CtlSize size_of_copy(const CtlUpgrade *upgrade, uint64 bytes);
+static bool check_free_space(const CtlUpgrade *upgrade, CtlSize size);
 static void print_plan(const CtlUpgrade *upgrade, PGconn *connection);
 
 void
@@ -318,9 +320,12 @@ check_space(const CtlUpgrade *upgrade, PGconn *connection)
 	char	   *databases = ctl_value(ctl_query(connection, "SELECT count(*) FROM pg_catalog.pg_database", 0, NULL, NULL));
 
 	/* the kit has the catalogs once more */
+	uint64		catalogs = databases != NULL ? strtou64(databases, NULL, 10) * 2 : 0;
+	CtlSize		linked = {catalogs * CATALOG_MB * MEGABYTE, catalogs * CATALOG_MB * MEGABYTE, catalogs * CATALOG_INODES};
+
 	return databases != NULL &&
-		check_free_space(upgrade, strcmp(upgrade->mode, "copy") == 0 ? ctl_data_megabytes(connection) :
-						 strtou64(databases, NULL, 10) * CATALOG_MB * 2);
+		check_free_space(upgrade, strcmp(upgrade->mode, "copy") != 0 ? linked :
+						 size_of_copy(upgrade, ctl_data_megabytes(connection) * MEGABYTE));
 }
 
 uint64
@@ -340,23 +345,35 @@ ctl_system_identifier(PGconn *connection)
 bool
 ctl_check_space_for_copy(const CtlUpgrade *upgrade)
 {
-	return check_free_space(upgrade, ctl_tree_size(psprintf("%s/base/.", upgrade->directory)) / MEGABYTE);
+	return check_free_space(upgrade, size_of_copy(upgrade, 0));
+}
+
+/* Returns the room for a copy of the tables, which has so many bytes unless that is 0. */
+static CtlSize
+size_of_copy(const CtlUpgrade *upgrade, uint64 bytes)
+{
+	return ctl_size_of_copy(CTL_WORDS(psprintf("%s/base/.", upgrade->directory)), bytes,
+							ctl_parent(upgrade->new_directory));
 }
 
 static bool
-check_free_space(const CtlUpgrade *upgrade, uint64 megabytes)
+check_free_space(const CtlUpgrade *upgrade, CtlSize size)
 {
-	uint64		needed = megabytes + SPARE_MB;
+	uint64		needed = size.most / MEGABYTE + SPARE_MB;
 	char	   *parent = ctl_parent(upgrade->new_directory);
-	uint64		free_space;
+	PgraftRoom	room;
 
-	if (!ctl_free_space(parent, &free_space))
+	if (!pgraft_measure_room(parent, &room))
 		return ctl_fail("could not read the free space of \"%s\": %m", parent);
-	free_space /= MEGABYTE;
-	if (free_space >= needed)
+	if (room.free_bytes / MEGABYTE >= needed && room.free_inodes >= size.inodes)
 		return true;
 	pg_log_error("the new database does not fit into \"%s\"", parent);
-	pg_log_error_detail("It needs %llu MB, and %llu MB are free.", (unsigned long long) needed, (unsigned long long) free_space);
+	if (room.free_inodes < size.inodes)
+		pg_log_error_detail("It needs " UINT64_FORMAT " inodes, and " UINT64_FORMAT " are free.", size.inodes,
+							room.free_inodes);
+	else
+		pg_log_error_detail("It needs " UINT64_FORMAT " MB, and " UINT64_FORMAT " MB are free.", needed,
+							room.free_bytes / MEGABYTE);
 	return false;
 }
 

@@ -18,7 +18,6 @@
 #include <limits.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "common/file_perm.h"
@@ -251,11 +250,11 @@ ctl_parent(const char *path)
 bool
 ctl_free_space(const char *path, uint64 *bytes)
 {
-	struct statvfs disk;
+	PgraftRoom	room;
 
-	if (statvfs(path, &disk) != 0)
+	if (!pgraft_measure_room(path, &room))
 		return false;
-	*bytes = (uint64) disk.f_bavail * disk.f_frsize;
+	*bytes = room.free_bytes;
 	return true;
 }
 
