@@ -22,6 +22,7 @@
 #include "utils/lsyscache.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/disk_room.h"
 #include "pgraft/session_state.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
@@ -117,6 +118,9 @@ pgraft_read_problems(uint32 member, const PgraftProblems *problems)
 		if (rule == NULL)
 			continue;
 		arguments[0] = value_text(rule, value);
+		if (PGRAFT_IS_DISK_CODE(code))
+			arguments[1] = pgraft_limit_text((int) (problems->values[PGRAFT_CODE_DISK_LIMITS] >>
+													PGRAFT_LIMIT_SHIFT(code) & PGRAFT_LIMIT_MASK));
 		finding = make_finding(rule, member, arguments);
 		finding->about = rule->unit == PGRAFT_UNIT_MEMBER ? (uint32) value : 0;
 		if (rule->critical != 0 &&

@@ -16,6 +16,8 @@
 
 #include "internal.h"
 
+#define MAKE_ROOM "Delete files that you no longer need, or enlarge the disk or its quota."
+
 #define WEEK (7 * 86400)
 
 static const PgraftHealthRule rules[] = {
@@ -229,22 +231,22 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of the data directory is 80% full.",
-		.detail = "has used $1 of the disk of its data directory",
-		.hint = "Free some disk space, or enlarge the disk.  A full disk stops the server.",
+		.meaning = "The disk of the data directory is 80% full, by its space, its inodes or a quota.",
+		.detail = "has used $1 of $2 of its data directory",
+		.hint = MAKE_ROOM "  A full disk stops the server.",
 	},
 	{.code = PGRAFT_CODE_WAL_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of \"pg_wal\" is 80% full.",
-		.detail = "has used $1 of the disk of \"pg_wal\"",
-		.hint = "Free some disk space, or enlarge the disk.  A full disk stops the server.",
+		.meaning = "The disk of \"pg_wal\" is 80% full, by its space, its inodes or a quota.",
+		.detail = "has used $1 of $2 of \"pg_wal\"",
+		.hint = MAKE_ROOM "  A full disk stops the server.",
 	},
 	{.code = PGRAFT_CODE_TABLESPACE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of a member's tablespace is 80% full.",
-		.detail = "has used $1 of the disk of a tablespace",
-		.hint = "\"df pg_tblspc/*/\" in the data directory of that member shows the disk.  Free some disk "
-		"space, or enlarge the disk.  A standby stops when this disk is full.",
+		.meaning = "The disk of a member's tablespace is 80% full, by its space, its inodes or a quota.",
+		.detail = "has used $1 of $2 of a tablespace",
+		.hint = "\"df pg_tblspc/*/\" in the data directory of that member shows the disk.  "
+		MAKE_ROOM "  A standby stops when this disk is full.",
 	},
 	{.code = PGRAFT_CODE_KEPT_TABLESPACES, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_COUNT,
@@ -256,9 +258,9 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_STATE_DISK, .check = "disk space", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_PERCENT, .critical = 90,
-		.meaning = "The disk of a member's consensus directory is 80% full.",
-		.detail = "has used $1 of the disk of \"pgraft.data_dir\"",
-		.hint = "Free some disk space, or enlarge the disk.  With a full disk that member cannot vote or "
+		.meaning = "The disk of a member's consensus directory is 80% full, by its space, its inodes or a quota.",
+		.detail = "has used $1 of $2 of \"pgraft.data_dir\"",
+		.hint = MAKE_ROOM "  With a full disk that member cannot vote or "
 		"accept commands.",
 	},
 	{.code = PGRAFT_CODE_HELD_WAL, .check = "held WAL", .severity = PGRAFT_WARNING,
