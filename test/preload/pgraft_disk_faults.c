@@ -337,7 +337,7 @@ refuse_write(int fd, off_t end)
 	if (control->no_space == 2 && fstat(fd, &st) == 0 && end <= st.st_size)
 		return 0;
 	__sync_fetch_and_add(&control->refused, 1);
-	errno = ENOSPC;
+	errno = getenv("PGRAFT_FAULT_IS_QUOTA") != NULL ? EDQUOT : ENOSPC;
 	return 1;
 }
 
