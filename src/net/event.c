@@ -315,7 +315,7 @@ received_on_accepted(PgraftConn *conn, const PgraftFrameHeader *header,
 static raft_time
 silence_limit(const PgraftNet *net)
 {
-	return Max(3 * net->options.ping_interval_ms, MIN_DEAD_MS);
+	return Max(Max(3 * net->options.ping_interval_ms, MIN_DEAD_MS), net->options.least_silence_ms);
 }
 
 void
@@ -336,10 +336,12 @@ pgraft_conn_run_deadlines(PgraftConn *conn)
 	}
 	else if (conn->kind == CONN_ACCEPTED)
 	{
-		due = conn->received_at + IDLE_INBOUND_MS;
+		raft_time	limit = Max(IDLE_INBOUND_MS, 2 * silence_limit(net));
+
+		due = conn->received_at + limit;
 		if (net->now >= due)
 			pgraft_conn_end(conn, END_SILENT, "nothing received for %d s",
-							IDLE_INBOUND_MS / 1000);
+							(int) (limit / 1000));
 	}
 	else if (conn->ping_outstanding && net->now >= conn->ping_sent_at + silence_limit(net))
 	{

@@ -85,7 +85,10 @@ fill_options(const PgraftNode *node, PgraftNetOptions *options)
 	options->max_queue_bytes = 4 * ((size_t) pgraft_max_entry_size * 1024 +
 									4 * 1024 * 1024 + MAX_FRAME_SLACK);
 	options->max_pending = 32;
-	options->handshake_timeout_ms = 5000;
+
+	/* a machine that needs a long election timeout is as slow in a handshake */
+	options->handshake_timeout_ms = Max(5000, 5 * (raft_time) pgraft_election_timeout);
+	options->least_silence_ms = (raft_time) pgraft_election_timeout;
 	options->reconnect_max_ms = 1000;
 	options->ping_interval_ms = 1000;
 	options->tcp_user_timeout_ms = (unsigned) pgraft_election_timeout * 4;
