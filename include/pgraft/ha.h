@@ -204,6 +204,15 @@ typedef struct PgraftSourceState
 	PgraftMemberLag lag;		/* of this server */
 } PgraftSourceState;
 
+/* Where a member's PostgreSQL server is reached. */
+typedef struct PgraftHostAddress
+{
+	char		host[PGRAFT_HA_HOST_SIZE];
+	char		address[PGRAFT_NUMERIC_ADDRESS_SIZE];	/* "" = none is known */
+	bool		is_needed;		/* the name alone may lead to an address that
+								 * does not answer */
+} PgraftHostAddress;
+
 typedef struct PgraftHaShared
 {
 	/*
@@ -487,8 +496,10 @@ typedef struct PgraftHaShared
 
 	/* upstream_address.c: protected by upstream_lock */
 	pid_t		connecting_receiver;	/* the last walreceiver to connect */
-	char		upstream_address[PGRAFT_NUMERIC_ADDRESS_SIZE];	/* as the consensus
-																 * worker knew it then */
+	PgraftHostAddress upstream_address; /* as it was known then, or at the
+										 * last check */
+	PgraftHostAddress probed_addresses[RAFT_MAX_MEMBERS];	/* written by the
+															 * consensus worker */
 } PgraftHaShared;
 
 extern PgraftHaShared *pgraft_ha_shared;	/* NULL: not in HA mode */

@@ -472,12 +472,12 @@ extern char *pgraft_ha_begin_outside_stream(const struct WalReceiverFunctionsTyp
 
 /* ---- upstream_address.c ---- */
 
-/* Returns the numeric address to use for the upstream server's host, or "" if libpq is to look it up. */
+/* Returns the numeric address to use for a member's host, or "" if libpq is to look it up. */
 extern char *pgraft_ha_choose_upstream_address(const char *host);
 
 /*
- * Returns whether the consensus worker has found this host at a new address since that walreceiver began to
- * connect.  0 stands for the last one that did.
+ * Returns whether this host's addresses have changed since that walreceiver began to connect, or since the
+ * last call.  0 stands for the last walreceiver that did.
  */
 extern bool pgraft_ha_upstream_has_moved(const char *host, pid_t receiver);
 

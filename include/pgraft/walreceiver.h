@@ -28,10 +28,14 @@ typedef struct PgraftReceiver
 	TimeLineID	flushed_timeline;
 	XLogRecPtr	upstream_end;	/* from the last message; invalid before the
 								 * first */
+	int64		heard_at;		/* the TimestampTz of the last message */
 } PgraftReceiver;
 
 /* Returns a consistent copy of the walreceiver's state.  Takes its spinlock. */
 extern PgraftReceiver pgraft_read_receiver(void);
+
+/* Makes the walreceiver request a keepalive message, if there is one. */
+extern void pgraft_request_keepalive(void);
 
 /* Returns whether the walreceiver has had a message.  Takes no lock, so only that process may call it. */
 extern bool pgraft_receiver_has_message(void);

@@ -65,7 +65,7 @@ extern bool pgraft_ha_is_sealed(void);
 /* Returns whether the seal is open and a walreceiver is streaming. */
 extern bool pgraft_ha_receives(void);
 
-/* Replaces a walreceiver that may be waiting for an old address of this host.  TCP would try for minutes. */
+/* Replaces a walreceiver that waits for an old or silent address of this host.  TCP would try for minutes. */
 extern void pgraft_ha_redirect_receiver(const char *host);
 
 /* Lets the walreceiver connect to the server that is being promoted for this epoch. */

@@ -22,10 +22,13 @@
 #include "replication/walreceiver.h"
 #include "storage/spin.h"
 
+#include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/walreceiver.h"
 
 #include "internal.h"
+
+#define KEEPALIVE_MS 2000		/* at least, for the answer to a request */
 
 static void set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay);
 
@@ -126,14 +129,33 @@ set_upstream(uint64 epoch, const char *host, uint32 port, uint32 relay)
 void
 pgraft_ha_redirect_receiver(const char *host)
 {
-	pid_t		receiver = pgraft_read_receiver().pid;
+	static PgraftReceiver asked;
+	static raft_time asked_at = 0;
+	PgraftReceiver receiver = pgraft_read_receiver();
+	bool		has_moved = pgraft_ha_upstream_has_moved(host, receiver.pid);
 
-	if (pgraft_ha_receives() || !pgraft_ha_upstream_has_moved(host, receiver))
-		return;
-	if (receiver != 0)
-		(void) kill(receiver, SIGTERM);
-	else
+	if (receiver.pid != asked.pid || receiver.heard_at != asked.heard_at)
+		asked_at = 0;
+	if (has_moved && receiver.pid == 0)
 		WakeupRecovery();
+	else if (has_moved && !pgraft_ha_receives())
+		(void) kill(receiver.pid, SIGTERM);
+	else if (has_moved && asked_at == 0)
+	{
+		/* the stream may use another address, or work although probes fail */
+		asked = receiver;
+		asked_at = pgraft_monotonic_ms();
+		pgraft_request_keepalive();
+	}
+	else if (asked_at != 0 &&
+			 pgraft_monotonic_ms() - asked_at >= (raft_time) Max(KEEPALIVE_MS, pgraft_election_timeout))
+	{
+		ereport(LOG,
+				(errmsg("pgraft restarts the walreceiver: its connection is silent, but \"%s\" answers at another address",
+						host)));
+		(void) kill(receiver.pid, SIGTERM);
+		asked_at = 0;
+	}
 }
 
 void

@@ -15,7 +15,9 @@
 #include "postgres.h"
 
 #include "replication/walreceiver.h"
+#include "storage/proc.h"
 
+#include "pgraft/ha.h"
 #include "pgraft/walreceiver.h"
 
 PgraftReceiver
@@ -32,9 +34,21 @@ pgraft_read_receiver(void)
 	receiver.flushed = WalRcv->flushedUpto;
 	receiver.flushed_timeline = WalRcv->receivedTLI;
 	receiver.upstream_end = WalRcv->latestWalEnd;
+	receiver.heard_at = WalRcv->lastMsgReceiptTime;
 	SpinLockRelease(&WalRcv->mutex);
 	receiver.is_streaming = receiver.is_started && receiver.is_connected;
 	return receiver;
+}
+
+void
+pgraft_request_keepalive(void)
+{
+	PGPROC	   *receiver = AuxiliaryPidGetProc(pgraft_read_receiver().pid);
+
+	if (receiver == NULL)
+		return;
+	pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 1);
+	SetLatch(&receiver->procLatch);
 }
 
 bool

@@ -1102,12 +1102,6 @@ extern void pgraft_ha_catch_up_answered(raft_id from, uint64 token, bool good,
 /* Updates *server, which the caller keeps between turns. */
 extern void pgraft_observe_server(PgraftPolicyServer *server, raft_time now, bool alarmed);
 
-/*
- * Makes the walreceiver request a reply, which shows that the primary runs even if its consensus
- * worker does not.
- */
-extern void pgraft_request_keepalive(void);
-
 /* ---- session_check.c ---- */
 /* Updates what *server says of sessions, and starts a probe if one is due.  Several times a second. */
 extern void pgraft_check_sessions(PgraftPolicyServer *server, raft_time now, bool alarmed);

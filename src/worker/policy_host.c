@@ -21,6 +21,7 @@
 
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
+#include "pgraft/walreceiver.h"
 
 #include "internal.h"
 

@@ -8,6 +8,8 @@
  * postmaster accepts nothing, forks nothing and logs nothing.  Members with a Unix socket as
  * their address are not probed.  A port also counts as missed if a real login and replication fail there.
  *
+ * For a host name, the first address that answers is published, so that replication can follow it.
+ *
  * The thread calls no PostgreSQL code.  All that it shares with the loop is behind one mutex.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -26,6 +28,8 @@
 #include <pthread.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "storage/spin.h"
 
 #include "pgraft/settings.h"
 #include "pgraft/thread.h"
@@ -48,6 +52,7 @@ typedef struct Target
 	uint64		serial;			/* changes with the three above */
 	raft_time	tried_at;		/* when its last probe ended */
 	raft_time	missed_since;
+	PgraftHostAddress working;
 } Target;
 
 /* The thread's own. */
@@ -58,12 +63,15 @@ typedef struct Probe
 	uint64		resolved_serial;
 	raft_time	resolved_at;
 	bool		tried;
-	bool		reached;
+	int			n_addresses;
+	uint8		reached;		/* a bit for each address */
 } Probe;
 
 static void aim(Target *target, PgraftNet *net, const PgraftHaMember *member);
+static void publish_addresses(void);
 static void *run(void *arg);
 static void run_round(Probe *probes, int wait_ms);
+static void record_address(Target *target, const Probe *probe);
 static void resolve(Probe *probe, raft_time now);
 static int	begin_connecting(Probe *probe, const struct addrinfo *address);
 
@@ -72,6 +80,7 @@ static pthread_cond_t wake;
 static bool started = false;
 static Target targets[RAFT_MAX_MEMBERS];	/* in the order of the policy's
 											 * peers */
+static bool has_new_address = true;
 static bool hurries = false;
 static raft_time full_since = 0;
 static bool consensus_disk_is_full = false;
@@ -112,6 +121,8 @@ pgraft_prober_observe(PgraftNet *net, PgraftPolicyInput *input)
 		if (peer->port_tried && peer->port_missed_since == 0 && peer->id == input->server.cut_off_from)
 			peer->port_missed_since = input->server.cut_off_since;
 	}
+	if (has_new_address && pgraft_ha_shared != NULL)
+		publish_addresses();
 	input->server.full_since = full_since;
 	input->server.consensus_disk_is_full = consensus_disk_is_full;
 	pthread_mutex_unlock(&lock);
@@ -140,7 +151,21 @@ aim(Target *target, PgraftNet *net, const PgraftHaMember *member)
 	strlcpy(target->host, host, sizeof(target->host));
 	target->serial++;
 	target->tried_at = target->missed_since = 0;
+	memset(&target->working, 0, sizeof(target->working));
+	strlcpy(target->working.host, member != NULL ? member->host : "", sizeof(target->working.host));
+	has_new_address = true;
 	pthread_cond_signal(&wake);
+}
+
+/* Copies the addresses that work to shared memory.  Call it under the lock. */
+static void
+publish_addresses(void)
+{
+	SpinLockAcquire(&pgraft_ha_shared->upstream_lock);
+	for (int i = 0; i < RAFT_MAX_MEMBERS; i++)
+		pgraft_ha_shared->probed_addresses[i] = targets[i].working;
+	SpinLockRelease(&pgraft_ha_shared->upstream_lock);
+	has_new_address = false;
 }
 
 void
@@ -190,6 +215,7 @@ run(void *arg)
 			targets[i].tried_at = pgraft_monotonic_ms();
 			if (probes[i].reached || targets[i].missed_since == 0)
 				targets[i].missed_since = probes[i].reached ? 0 : began;
+			record_address(&targets[i], &probes[i]);
 		}
 		pgraft_deadline_after(&until, hurries ? ALARMED_MS : CALM_MS);
 		(void) pthread_cond_timedwait(&wake, &lock, &until);
@@ -197,14 +223,15 @@ run(void *arg)
 	return arg;
 }
 
-/* Tries all addresses of all targets at once, and waits until each target has an answer. */
+/* Tries all addresses of all targets at once.  The others of a reached target get only a short time. */
 static void
 run_round(Probe *probes, int wait_ms)
 {
 	struct pollfd sockets[RAFT_MAX_MEMBERS * MAX_ADDRESSES];
 	Probe	   *owners[RAFT_MAX_MEMBERS * MAX_ADDRESSES];
+	int			numbers[RAFT_MAX_MEMBERS * MAX_ADDRESSES];
 	raft_time	now = pgraft_monotonic_ms();
-	raft_time	until;
+	raft_time	began;
 	int			n = 0;
 	int			i;
 
@@ -220,26 +247,54 @@ run_round(Probe *probes, int wait_ms)
 			sockets[n].fd = begin_connecting(&probes[i], address);
 			sockets[n].events = POLLOUT;
 			owners[n] = &probes[i];
+			numbers[n] = j;
+			probes[i].n_addresses = j + 1;
 			n += sockets[n].fd >= 0;
 		}
 	}
-	until = pgraft_monotonic_ms() + (raft_time) wait_ms;
+	began = pgraft_monotonic_ms();
 	while (n > 0)
 	{
-		now = pgraft_monotonic_ms();
-		if (poll(sockets, (nfds_t) n, (int) (until - Min(until, now))) < 0)
+		int			waited = (int) (pgraft_monotonic_ms() - began);
+		int			limit = waited < LEAST_WAIT_MS ? LEAST_WAIT_MS : wait_ms;
+
+		if (poll(sockets, (nfds_t) n, Max(limit - waited, 0)) < 0)
 			continue;
 		for (i = 0; i < n; i++)
-			owners[i]->reached = owners[i]->reached || sockets[i].revents == POLLOUT;
+			owners[i]->reached |= (sockets[i].revents == POLLOUT) << numbers[i];
+		waited = (int) (pgraft_monotonic_ms() - began);
 		for (i = n - 1; i >= 0; i--)
 		{
-			if (sockets[i].revents == 0 && !owners[i]->reached && now < until)
+			if (sockets[i].revents == 0 && waited < (owners[i]->reached ? LEAST_WAIT_MS : wait_ms))
 				continue;
 			close(sockets[i].fd);
 			sockets[i] = sockets[--n];
 			owners[i] = owners[n];
+			numbers[i] = numbers[n];
 		}
 	}
+}
+
+/* Stores the first address that has answered, unless that is the host itself.  Call it under the lock. */
+static void
+record_address(Target *target, const Probe *probe)
+{
+	const struct addrinfo *first = probe->addresses;
+	char		address[PGRAFT_NUMERIC_ADDRESS_SIZE];
+	bool		is_needed;
+
+	for (int i = 0; first != NULL && (probe->reached & 1 << i) == 0; i++)
+		first = i + 1 < MAX_ADDRESSES ? first->ai_next : NULL;
+	if (first == NULL ||
+		getnameinfo(first->ai_addr, first->ai_addrlen, address, sizeof(address), NULL, 0, NI_NUMERICHOST) ||
+		strcmp(address, target->working.host) == 0)
+		address[0] = '\0';
+	is_needed = address[0] != '\0' &&
+		(probe->reached != (1 << probe->n_addresses) - 1 || strcmp(target->host, target->working.host) != 0);
+	has_new_address |= is_needed != target->working.is_needed ||
+		strcmp(address, target->working.address) != 0;
+	strlcpy(target->working.address, address, sizeof(address));
+	target->working.is_needed = is_needed;
 }
 
 /*
@@ -269,7 +324,7 @@ resolve(Probe *probe, raft_time now)
 		probe->resolved_at = now;
 	}
 	probe->tried = probe->target.id != 0 && probe->addresses == NULL;
-	probe->reached = false;
+	probe->reached = 0;
 }
 
 /* Returns the socket, or -1.  A lack of sockets here says nothing of the other member. */

@@ -119,18 +119,6 @@ read_wal_position(PgraftPolicyServer *server)
 	server->wal_lsn = Max(received, replayed);
 }
 
-/* The answer shows that the primary's server runs, whatever its consensus worker does. */
-void
-pgraft_request_keepalive(void)
-{
-	PGPROC	   *receiver = AuxiliaryPidGetProc(pgraft_read_receiver().pid);
-
-	if (receiver == NULL)
-		return;
-	pg_atomic_write_u32(&pgraft_ha_shared->requests_keepalive, 1);
-	SetLatch(&receiver->procLatch);
-}
-
 /*
  * Returns since when WAL has been stuck; 0 = it is not.  A new segment takes several flushes
  * of its own, so a writer that gets to its next step is progress, too.
