@@ -77,7 +77,7 @@ sub finding
 {
 	my ($code) = @_;
 
-	return $cluster->query(1, "SELECT severity, detail FROM pgraft_health_findings() WHERE code = '$code' AND node_id = 2");
+	return $cluster->query(1, "SELECT status, detail FROM pgraft_health_findings() WHERE code = '$code' AND node_id = 2");
 }
 
 # Makes a member the primary, and lets its disk hang during a commit.
