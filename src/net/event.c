@@ -292,6 +292,7 @@ received_on_accepted(PgraftConn *conn, const PgraftFrameHeader *header,
 		case PGRAFT_FRAME_PING:
 			if (header->length != PING_BYTES)
 				break;
+			pgraft_conn_hear_date(conn, payload);
 
 			/* a peer that does not read its replies gets no more of them */
 			if (pgraft_buffer_length(&conn->out) < INBOUND_QUEUE_BYTES)

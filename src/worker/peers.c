@@ -130,6 +130,7 @@ pgraft_peers_open(PgraftNode *node)
 	memset(&callbacks, 0, sizeof(callbacks));
 	callbacks.context = node;
 	callbacks.hello = on_hello;
+	callbacks.peer_date = pgraft_clocks_hear;
 	callbacks.expected_name = on_expected_name;
 	callbacks.frame = on_frame;
 	callbacks.peer_up = on_peer_up;
