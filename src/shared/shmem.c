@@ -231,6 +231,8 @@ pgraft_publish_members(const PgraftMembers *members)
 {
 	pgraft_write_block(&pgraft_shared->members_version, &pgraft_shared->members,
 					   members, MEMBERS_SIZE(members->n_members));
+	pgraft_write_block(&pgraft_shared->members_version, &pgraft_shared->members.clocks,
+					   &members->clocks, sizeof(PgraftClocks));
 }
 
 void
@@ -256,6 +258,9 @@ pgraft_read_members(PgraftMembers *members)
 	int			n = 0;
 
 	pgraft_require_preloaded();
+
+	pgraft_read_block(&pgraft_shared->members_version, &pgraft_shared->members.clocks,
+					  &members->clocks, sizeof(PgraftClocks));
 
 	/* the first copy only shows how many there are */
 	for (;;)
