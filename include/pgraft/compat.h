@@ -584,7 +584,8 @@ pgraft_start_archive_module(PgraftArchiveModule *module, ArchiveModuleInit init)
 #define PGRAFT_HBA_HAS_REGEX false
 #define pgraft_file_of_tokens(line) HbaFileName
 #define pgraft_file_of_rule(rule) HbaFileName
-#define pgraft_tokenize_auth_file(path, file, lines) ((void) tokenize_auth_file((path), (file), (lines), DEBUG3))
+#define pgraft_tokenize_auth_file(path, file, lines) \
+	((void) tokenize_auth_file((path), (file), (lines), DEBUG3))
 #endif
 
 #if PG_VERSION_NUM >= 160000

@@ -102,7 +102,7 @@ extern uint32 pgraft_read_own_role(void);
 /* Then logs in to the members at these positions of the document, and fills one result for each. */
 extern void pgraft_try_logins(uint32 positions, PgraftLoginResult *results);
 
-/* Calls a function in a subtransaction, and undoes that.  Returns its error, or raises one that proves nothing. */
+/* Calls a function, and rolls its effects back.  Returns its error, or raises one that proves nothing. */
 extern ErrorData *pgraft_attempt(void (*function) (void *), void *argument);
 
 /* Adds a defect for each dictionary of the probe's database that does not load.  Returns its file profile. */

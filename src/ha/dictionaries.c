@@ -112,7 +112,8 @@ list_dictionaries(void)
 	{
 		Dictionary *dictionary = palloc0(sizeof(Dictionary));
 		bool		is_null;
-		Datum		options = heap_getattr(row, Anum_pg_ts_dict_dictinitoption, RelationGetDescr(relation), &is_null);
+		Datum		options = heap_getattr(row, Anum_pg_ts_dict_dictinitoption, RelationGetDescr(relation),
+										   &is_null);
 		const char *definition;
 
 		memcpy(&dictionary->row, GETSTRUCT(row), sizeof(dictionary->row));
@@ -150,7 +151,7 @@ find_files(Dictionary *dictionary)
 			if (first_dir_separator(defGetString(option)) != NULL || stat(path, &file) != 0)
 				continue;
 			dictionary->files = lappend(dictionary->files, path);
-			dictionary->stamp = hash_combine64(dictionary->stamp, (uint64) file.st_ino + (uint64) file.st_size);
+			dictionary->stamp = hash_combine64(dictionary->stamp, file.st_ino + (uint64) file.st_size);
 			dictionary->stamp = hash_bytes_extended((unsigned char *) &file.st_ctim, sizeof(file.st_ctim),
 													dictionary->stamp);
 		}

@@ -244,7 +244,7 @@ hash_proxies(void)
 	return hash;
 }
 
-/* On the primary, returns a number that changes with the standbys' defects and other dictionaries.  0 = none. */
+/* On the primary, returns a hash of the standbys' defects and differing dictionaries, or 0 for none. */
 static uint64
 hash_standby_defects(const PgraftHaDocument *document)
 {

@@ -3,9 +3,9 @@
  * fitness_probe.c
  *	  "pgraft fitness probe": a background worker that looks for this server's defects, and exits.
  *
- * It connects to a database with the code that a client's session runs, and reads catalogs.  It runs no query.
- * The only libraries that it loads are those of text search templates, which only a superuser can create.
- * It waits only briefly for a lock, and a statement that needs the database without sessions terminates it
+ * It connects to a database with the code that a client's session runs, and reads catalogs.  It runs no
+ * query.  It loads only the libraries of text search templates, which only a superuser can create.  It waits
+ * only briefly for a lock, and a statement that needs the database without sessions terminates it
  * (src/proxy/lookup_sessions.c).
  *
  * Copyright (c) 2026, pgraft contributors

@@ -134,7 +134,8 @@ check_role_settings(PgraftDefects *defects)
 	{
 		Form_pg_db_role_setting scope = (Form_pg_db_role_setting) GETSTRUCT(row);
 		bool		is_null;
-		Datum		array = heap_getattr(row, Anum_pg_db_role_setting_setconfig, RelationGetDescr(relation), &is_null);
+		Datum		array = heap_getattr(row, Anum_pg_db_role_setting_setconfig, RelationGetDescr(relation),
+										 &is_null);
 		List	   *settings;
 		const ErrorData *error;
 		const char *role;
@@ -146,7 +147,8 @@ check_role_settings(PgraftDefects *defects)
 		if (error == NULL)
 			continue;
 		role = GetUserNameFromId(scope->setrole, true);
-		pgraft_add_defect(defects, pgraft_make_defect(MyDatabaseId, hash_combine(scope->setrole, scope->setdatabase)),
+		pgraft_add_defect(defects,
+						  pgraft_make_defect(MyDatabaseId, hash_combine(scope->setrole, scope->setdatabase)),
 						  psprintf("the settings of %s: %s", role != NULL ? psprintf("role \"%s\"", role) : "its sessions",
 								   error->message), NULL);
 	}
@@ -155,7 +157,7 @@ check_role_settings(PgraftDefects *defects)
 	return plugins;
 }
 
-/* Returns the names and values, in turn, of the settings that name files.  Adds the allowed plugins to a list. */
+/* Returns name and value of each setting that names a file.  Adds the allowed plugins to a list. */
 static List *
 choose_file_settings(Datum array, List **plugins)
 {
@@ -230,7 +232,8 @@ check_subscriptions(PgraftDefects *defects)
 	{
 		Form_pg_subscription subscription = (Form_pg_subscription) GETSTRUCT(row);
 		bool		is_null;
-		Datum		conninfo = heap_getattr(row, Anum_pg_subscription_subconninfo, RelationGetDescr(relation), &is_null);
+		Datum		conninfo = heap_getattr(row, Anum_pg_subscription_subconninfo, RelationGetDescr(relation),
+											&is_null);
 
 		if (subscription->subdbid == MyDatabaseId && subscription->subenabled && !is_null)
 			check_connection_files(defects, NameStr(subscription->subname), TextDatumGetCString(conninfo));

@@ -59,7 +59,8 @@ compare_members(HealthContext *context, const PgraftDifference *row)
 		/* a defect says more about its rules */
 		if (row->field == PGRAFT_FIELD_RULES && refuses_logins(context, member->id))
 			continue;
-		if (value != 0 && value != wanted && (row->basis == 0 || value_of(context, row->basis, member) == basis))
+		if (value != 0 && value != wanted &&
+			(row->basis == 0 || value_of(context, row->basis, member) == basis))
 			FIND(context, PGRAFT_CODE_MEMBER_DIFFERS, member->id, row->detail, row->hint);
 	}
 }

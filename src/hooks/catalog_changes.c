@@ -48,8 +48,9 @@ replay(XLogReaderState *record)
 	pgraft_ha_note_commit(record->EndRecPtr);
 	ParseCommitRecord(XLogRecGetInfo(record), (xl_xact_commit *) XLogRecGetData(record), &commit);
 	for (int i = 0; i < commit.nmsgs; i++)
-		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == COLLOID || commit.msgs[i].id == DATABASEOID ||
-			commit.msgs[i].id == TSDICTOID || commit.msgs[i].id == AUTHOID || commit.msgs[i].id == AUTHMEMROLEMEM)
+		if (commit.msgs[i].id == PROCOID || commit.msgs[i].id == COLLOID ||
+			commit.msgs[i].id == DATABASEOID || commit.msgs[i].id == TSDICTOID ||
+			commit.msgs[i].id == AUTHOID || commit.msgs[i].id == AUTHMEMROLEMEM)
 			changes |= PGRAFT_CHANGE_BIT(commit.msgs[i].cc.dbId);
 	if (changes != 0)
 		pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, changes);

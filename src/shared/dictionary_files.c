@@ -37,7 +37,8 @@ uint32
 pgraft_hash_file(const char *path)
 {
 	struct stat status;
-	FILE	   *file = stat(path, &status) == 0 && S_ISREG(status.st_mode) ? AllocateFile(path, PG_BINARY_R) : NULL;
+	FILE	   *file = stat(path, &status) == 0 && S_ISREG(status.st_mode) ?
+		AllocateFile(path, PG_BINARY_R) : NULL;
 	unsigned char part[8192];
 	uint64		hash = 0;
 	size_t		length;
