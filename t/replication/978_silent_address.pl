@@ -35,7 +35,7 @@ package TwoAddresses    ## no critic (RequireFilenameMatchesPackage)
 }
 
 my $hosts = PostgreSQL::Test::Utils::tempdir() . '/hosts';
-append_to_file($hosts, join('', "127.0.0.1 localhost\n", map { PgraftNamespaces::address($_) . ' db' . $_ % 10 . ".test\n" } 1 .. 3, 11 .. 13));
+append_to_file($hosts, join('', "127.0.0.1 localhost\n", map { PgraftNamespaces::address($_) . sprintf(" db%d.test\n", $_ % 10) } 1 .. 3, 11 .. 13));
 PgraftNamespaces::run(qw(mount --bind), $hosts, '/etc/hosts');
 
 my $cluster = TwoAddresses->new(ha => 1, small => 1, nodes => 3, network => 1);
