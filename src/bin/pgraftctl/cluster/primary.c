@@ -45,6 +45,7 @@ static char *merge_logins(const char *own, const char *given);
 static bool was_password_refused(const CtlSearch *search);
 static void report_no_primary(const CtlSearch *search, bool explains_login);
 static void take_source(CtlSource *source, PGconn *connection, const CtlCandidate *server);
+static bool has_primary(const CtlSource *source);
 
 /* Retries only while a server answers: otherwise none is about to be promoted. */
 bool
@@ -222,22 +223,27 @@ ctl_confirm_primary(const CtlSource *source)
 			return false;
 		if ((primary && !same) || ctl_wait_left_ms(&wait) == 0)
 		{
-			CtlSource	other;
-
 			/* fenced, as long as nobody else is the primary */
-			if (same && source->confirmed != 0 &&
-				source->epoch >= source->confirmed)
-			{
-				if (!ctl_find_primary(source->from, source->login, 0, 0, source->cluster, &other))
-					return true;
-				ctl_forget_source(&other);
-			}
+			if (same && source->confirmed != 0 && source->epoch >= source->confirmed && !has_primary(source))
+				return true;
 			pg_log_info("the server at %s is no longer the primary of epoch %llu",
 						source->address, (unsigned long long) source->epoch);
 			return false;
 		}
 		(void) ctl_keep_waiting(&wait);
 	}
+}
+
+/* Returns whether any server of the source's cluster is a primary with a lease.  Prints no error if none is. */
+static bool
+has_primary(const CtlSource *source)
+{
+	CtlSearch	search = begin_search(source->from, source->login, source->cluster);
+
+	if (ctl_search_primary(&search) != CTL_PRIMARY_FOUND)
+		return false;
+	PQfinish(search.connection);
+	return true;
 }
 
 bool
