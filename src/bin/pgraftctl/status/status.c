@@ -208,10 +208,10 @@ const CtlCommand ctl_cmd_members = {
  */
 #define HA_MEMBERS \
 	MEMBERS_WITH_LAG(STANDBY_LAG("m.lag_bytes", "Lag (bytes)"), "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
-#define SIZE_TEXT(bytes) "format('%10s', coalesce(pg_size_pretty(" bytes "), 'unknown'))"
+#define SIZE_TEXT(bytes, width) "format('%" #width "s', coalesce(pg_size_pretty(" bytes "), 'unknown'))"
 #define HA_TABLE \
-	MEMBERS_WITH_LAG(STANDBY_LAG(SIZE_TEXT("m.lag_bytes"), "Receive lag") "," \
-					 STANDBY_LAG(SIZE_TEXT("m.replay_lag_bytes"), "Replay lag"), "")
+	MEMBERS_WITH_LAG(STANDBY_LAG(SIZE_TEXT("m.lag_bytes", 11), "Receive lag") "," \
+					 STANDBY_LAG(SIZE_TEXT("m.replay_lag_bytes", 10), "Replay lag"), "")
 
 #define CONSENSUS_MEMBERS \
 	"SELECT node_id AS \"Member\", name AS \"Name\", address || ':' || port::text AS \"Address\"," \
