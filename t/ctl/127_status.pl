@@ -145,7 +145,7 @@ sub as_patronictl
 		qr{^\| node$_ \W+127\.0\.0\.1:$port{$_} \W+Quorum Standby \W+streaming \W+\d+ \| 0/\w+ +\| +0 \| 0/\w+ +\| +0 \|$}m, "list shows what standby $_ has")
 	  for $standby, $other;
 	like((pgraftctl('topology', at($primary)))[1], qr/^\| node$primary .*\n\| \+ node\d .*\n\| \+ node\d /m, 'topology has the leader first');
-	like((pgraftctl('status', at($primary)))[1], qr/^\+ Cluster: pgraft \($system\) -/, 'status names the cluster');
+	like((pgraftctl('status', at($primary)))[1], qr/\AClients can write.*\n\+ Cluster: pgraft \($system\) -/, 'status names the cluster');
 
 	my $rows = decode_json((pgraftctl('list', '-f', 'json', at($standby)))[1]);
 	my %row = map { $_->{Member} => $_ } @$rows;

@@ -179,7 +179,7 @@ sub synchronous
 	wait_code($standby, '/sync', 200);
 	gets_codes($standby, 'the only standby', @standby, qw(/sync /synchronous /read-only-sync /read-only-synchronous));
 	is($cluster->status_of($other, '/health'), 0, 'a stopped server does not answer');
-	eventually(sub { page_of($standby)->{text} }, qr{cannot tolerate another failure.*node$other \(has not answered.*<code>pgraftctl remove $other</code>.*This also causes}s,
+	eventually(sub { page_of($standby)->{text} }, qr{cannot tolerate another failure.*node$other \(has not answered.*<code>pgraftctl remove $other</code>.*also causes: .*no_spare_member}s,
 		'the status page says what to do about a stopped server');
 	eventually($members, [ map { "node$_ " . ($_ == $primary ? 'leader running' : 'sync_standby streaming') } sort $primary, $standby ],
 		'the primary lists the members that answer');
