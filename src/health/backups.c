@@ -96,7 +96,7 @@ check_schedule(HealthContext *context)
 	check_running_job(context);
 	if (pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY)[0] != '\0')
 		FIND(context, PGRAFT_CODE_BACKUP_FROM_PRIMARY, 0,
-			 pgraft_member_name((uint32) strtoll(pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY), NULL, 10)));
+			 pgraft_member_name(strtoll(pgraft_health_stored(PGRAFT_BACKUP_FALLBACK_KEY), NULL, 10)));
 	if (hours < 0 || strstr(failed, PGRAFT_BACKUP_BLOCKED) != NULL)
 		FIND(context, PGRAFT_CODE_BACKUP_IN_FUTURE, 0, NULL);
 	if (failed[0] != '\0')

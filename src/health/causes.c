@@ -91,7 +91,8 @@ static List *all_findings(const PgraftHealth *health);
 static bool has_code(const int *codes, const PgraftFinding *finding);
 static PgraftCause *make_cause(const PgraftHealth *health, const PgraftFinding *finding);
 static bool merge(PgraftCause *cause, const PgraftCause *other);
-static int	find_only_difference(const char *text, const char *name, const char *other, const char *other_name);
+static int	find_only_difference(const char *text, const char *name, const char *other,
+								 const char *other_name);
 static void name_all_members(PgraftCause *cause);
 
 const PgraftFinding *
@@ -100,6 +101,7 @@ pgraft_cause_of(const PgraftHealth *health, const PgraftFinding *finding)
 	for (size_t i = 0; i < lengthof(consequences) && !finding->stands_alone; i++)
 	{
 		const Consequence *row = &consequences[i];
+		uint32		member = row->scope == SAME_MEMBER ? finding->member : finding->about;
 		ListCell   *cell;
 
 		if (!has_code(row->effects, finding))
@@ -108,8 +110,7 @@ pgraft_cause_of(const PgraftHealth *health, const PgraftFinding *finding)
 		{
 			const PgraftFinding *cause = lfirst(cell);
 
-			if (has_code(row->causes, cause) && (row->scope == ANYWHERE ||
-												 cause->member == (row->scope == SAME_MEMBER ? finding->member : finding->about)))
+			if (has_code(row->causes, cause) && (row->scope == ANYWHERE || cause->member == member))
 				return pgraft_cause_of(health, cause);
 		}
 	}
@@ -225,7 +226,8 @@ merge(PgraftCause *cause, const PgraftCause *other)
 	cause->members = list_concat(cause->members, other->members);
 	cause->severity = Max(cause->severity, other->severity);
 	cause->effects = list_concat_unique_int(cause->effects, other->effects);
-	cause->hints_differ |= other->hint != NULL && (cause->hint == NULL || strcmp(cause->hint, other->hint) != 0);
+	cause->hints_differ |= other->hint != NULL &&
+		(cause->hint == NULL || strcmp(cause->hint, other->hint) != 0);
 	return true;
 }
 
@@ -244,8 +246,8 @@ static void
 name_all_members(PgraftCause *cause)
 {
 	if (cause->name_at >= 0)
-		cause->text = psprintf("%.*s%s of %s%s", cause->name_at, cause->text, cause->name_at == 0 ? "Each" : "each",
-							   pgraft_health_join(cause->members),
+		cause->text = psprintf("%.*s%s of %s%s", cause->name_at, cause->text,
+							   cause->name_at == 0 ? "Each" : "each", pgraft_health_join(cause->members),
 							   cause->text + cause->name_at + strlen(linitial(cause->members)));
 	if (cause->hints_differ && cause->hint != NULL)
 		cause->hint = psprintf("%s  The same applies to %s.", cause->hint,

@@ -99,7 +99,8 @@ pgraft_check_slots(HealthContext *context)
 	 */
 	if (context->local.role == PGRAFT_HA_ROLE_WITNESS ||
 		pgraft_ha_restoring_member(&context->document) == context->self ||
-		context->local.problems.has[PGRAFT_CODE_RESTORING] || context->local.problems.has[PGRAFT_CODE_RESTORED])
+		context->local.problems.has[PGRAFT_CODE_RESTORING] ||
+		context->local.problems.has[PGRAFT_CODE_RESTORED])
 		return;
 	for (i = 0; i < context->document.n_members; i++)
 	{

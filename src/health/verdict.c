@@ -94,7 +94,8 @@ judge_working_primary(HealthContext *context, const char *primary)
 		conclude(context, PGRAFT_WRITES_NO, psprintf("%s is handing over in a switchover", primary));
 	else if (commits != NULL && commits->rule->code == PGRAFT_CODE_COMMITS_WAIT)
 		conclude(context, PGRAFT_WRITES_NO, psprintf("commits on %s wait for standbys", primary));
-	else if (fault != NULL && fault->severity == PGRAFT_CRITICAL && fault->member == context->document.primary)
+	else if (fault != NULL && fault->severity == PGRAFT_CRITICAL &&
+			 fault->member == context->document.primary)
 		conclude(context, PGRAFT_WRITES_UNKNOWN, psprintf("%s is the primary, but is unhealthy", primary));
 	else if (ids != NULL && ids->severity == PGRAFT_CRITICAL)
 		conclude(context, PGRAFT_WRITES_UNKNOWN, psprintf("%s is running out of transaction IDs", primary));
@@ -115,7 +116,8 @@ judge_missing_primary(HealthContext *context, const char *primary)
 	else if (has_stopped(context, document->primary))
 		conclude(context, PGRAFT_WRITES_NO, psprintf("%s, the primary, has stopped", primary));
 	else
-		conclude(context, context->status.raft.leader == context->self ? PGRAFT_WRITES_NO : PGRAFT_WRITES_UNKNOWN,
+		conclude(context,
+				 context->status.raft.leader == context->self ? PGRAFT_WRITES_NO : PGRAFT_WRITES_UNKNOWN,
 				 psprintf("%s, the primary, does not answer %s", primary, pgraft_member_name(context->self)));
 }
 

@@ -167,9 +167,11 @@ append_lags(StringInfo text, const PgraftHttpView *view, const PgraftHaMember *d
 static const char *
 lag_text(XLogRecPtr position, XLogRecPtr end)
 {
+	int64		lag = end > position ? (int64) (end - position) : 0;
+
 	if (position == InvalidXLogRecPtr || end == InvalidXLogRecPtr)
 		return "unknown";
-	return TextDatumGetCString(DirectFunctionCall1(pg_size_pretty, Int64GetDatum(end > position ? end - position : 0)));
+	return TextDatumGetCString(DirectFunctionCall1(pg_size_pretty, Int64GetDatum(lag)));
 }
 
 /* ----------------------------------------------------------------

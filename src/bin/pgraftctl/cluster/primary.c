@@ -234,7 +234,7 @@ ctl_confirm_primary(const CtlSource *source)
 	}
 }
 
-/* Returns whether any server of the source's cluster is a primary with a lease.  Prints no error if none is. */
+/* Returns whether the source's cluster has a primary with a lease.  Prints no error if it has none. */
 static bool
 has_primary(const CtlSource *source)
 {

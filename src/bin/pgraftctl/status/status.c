@@ -207,7 +207,8 @@ const CtlCommand ctl_cmd_members = {
  * text, which is padded to align like a number.
  */
 #define HA_MEMBERS \
-	MEMBERS_WITH_LAG(STANDBY_LAG("m.lag_bytes", "Lag (bytes)"), "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
+	MEMBERS_WITH_LAG(STANDBY_LAG("m.lag_bytes", "Lag (bytes)"), \
+					 "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
 #define SIZE_TEXT(bytes, width) "format('%" #width "s', coalesce(pg_size_pretty(" bytes "), 'unknown'))"
 #define HA_TABLE \
 	MEMBERS_WITH_LAG(STANDBY_LAG(SIZE_TEXT("m.lag_bytes", 11), "Receive lag") "," \
@@ -438,7 +439,7 @@ static void
 print_table(PGconn *connection, const CtlOptions *options, const View *view, const PGresult *members,
 			PGresult *const *parts)
 {
-	const PGresult *summary = view->problems && PQntuples(parts[PART_SUMMARY]) > 0 ? parts[PART_SUMMARY] : NULL;
+	const PGresult *summary = PQntuples(parts[PART_SUMMARY]) > 0 ? parts[PART_SUMMARY] : NULL;
 
 	if (summary != NULL)
 		printf("%s\n", PQgetvalue(summary, 0, SUMMARY_VERDICT));
