@@ -82,8 +82,8 @@ extern void pgraft_clocks_compare(PgraftClocks *clocks, const PgraftClockInput *
 extern const PgraftMemberClock *pgraft_clock_of(const PgraftClocks *clocks, uint32 member);
 
 /*
- * Returns the date by the clock with that base.  That is `own_date` if the two agree, because a sample is less
- * precise.  The two dates and `now` are microseconds.
+ * Returns the date by the clock with that base.  That is `own_date` if the two agree, because a sample is
+ * less precise.  The two dates and `now` are microseconds.
  */
 extern int64 pgraft_clock_date(int64 base, int64 now, int64 own_date);
 
@@ -116,10 +116,11 @@ typedef struct PgraftClockPeriods
 } PgraftClockPeriods;
 
 /*
- * Begins, extends or ends a period according to a comparison.  `primary` is 0 if there is none.  Returns whether
- * anything has changed.  A full list loses its oldest period.
+ * Begins, extends or ends a period according to a comparison.  `primary` is 0 if there is none.  Returns
+ * whether anything has changed.  A full list loses its oldest period.
  */
-extern bool pgraft_clock_periods_update(PgraftClockPeriods *periods, const PgraftClocks *clocks, uint32 primary);
+extern bool pgraft_clock_periods_update(PgraftClockPeriods *periods, const PgraftClocks *clocks,
+										uint32 primary);
 
 /* Returns whether a period contains a date in seconds. */
 extern bool pgraft_clock_period_contains(const PgraftClockPeriod *period, int64 date);

@@ -67,7 +67,7 @@ extern const char *pgraft_listed_setting(size_t index);
  */
 extern ConfigVariable *pgraft_parse_settings(const char *text);
 
-/* Reads an integer without a unit from this member's file of shared settings.  Returns false if it has none. */
+/* Reads an integer without a unit from the file of shared settings.  Returns false if it has none. */
 extern bool pgraft_read_shared_integer(const char *name, int *value);
 
 /* Appends one line in that syntax. */

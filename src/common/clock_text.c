@@ -24,8 +24,8 @@ pgraft_format_clock_periods(const PgraftClockPeriods *periods, char *text)
 	text[0] = '\0';
 	for (const PgraftClockPeriod *period = periods->of; period < periods->of + periods->n; period++)
 		snprintf(text + strlen(text), line_size, "member %u first %lld last %lld offset %lld majority %d\n",
-				 period->member, (long long) period->first, (long long) period->last, (long long) period->offset,
-				 period->has_majority);
+				 period->member, (long long) period->first, (long long) period->last,
+				 (long long) period->offset, period->has_majority);
 }
 
 void

@@ -55,8 +55,9 @@ find_wrong_clocks(HealthContext *context, const PgraftClocks *clocks)
 		offset = clocks->has_majority ? clock->offset : clock->base - first->base;
 		if (!clocks->has_majority && llabs(offset) <= PGRAFT_CLOCK_TOLERANCE_MS)
 			continue;
+		offset += offset < 0 ? -500 : 500;
 		offsets = psprintf("%s of %s is %s %s", offsets == NULL ? "The clock" : psprintf("%s, and that", offsets),
-						   member->name, pgraft_format_clock_offset((offset + (offset < 0 ? -500 : 500)) / 1000, words),
+						   member->name, pgraft_format_clock_offset(offset / 1000, words),
 						   clocks->has_majority ? "the majority's" :
 						   psprintf("that of %s", pgraft_member_name(first->member)));
 	}

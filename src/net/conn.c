@@ -276,9 +276,11 @@ pgraft_conn_send_ping(PgraftConn *conn)
 {
 	unsigned char payload[PING_BYTES];
 	struct timespec now;
+	raft_u64	date;
 
 	clock_gettime(CLOCK_REALTIME, &now);
-	pgraft_put_u64(payload, PING_MARK | (((raft_u64) now.tv_sec * 1000 + (raft_u64) now.tv_nsec / 1000000) & PING_DATE));
+	date = (raft_u64) now.tv_sec * 1000 + (raft_u64) now.tv_nsec / 1000000;
+	pgraft_put_u64(payload, PING_MARK | (date & PING_DATE));
 	memcpy(&conn->ping_token, payload, PING_BYTES);
 	conn->ping_sent_at = conn->net->now;
 	conn->ping_sent_us = pgraft_net_clock_us();

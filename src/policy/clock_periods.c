@@ -3,7 +3,7 @@
  * clock_periods.c
  *	  Keeps the list of the periods in which the clock of a primary was wrong.
  *
- * The list is the only state, so any leader can continue it.  A wrong clock that stays as it is changes nothing.
+ * The list is the only state, so any leader can continue it.  A clock that stays wrong changes nothing.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -42,15 +42,17 @@ pgraft_clock_periods_update(PgraftClockPeriods *periods, const PgraftClocks *clo
 
 		newest->last = Max((clocks->compared_at + clocks->latest) / 1000 + ahead, 0) + 1;
 	}
-	return (clock != NULL && clock->state == PGRAFT_CLOCK_DIFFERS && begin_or_widen(periods, clocks, clock)) ||
-		ends;
+	if (clock == NULL || clock->state != PGRAFT_CLOCK_DIFFERS)
+		return ends;
+	return begin_or_widen(periods, clocks, clock) || ends;
 }
 
 /* Returns whether the clock is that of the period, and is off in the same direction. */
 static bool
 continues(const PgraftClockPeriod *period, const PgraftMemberClock *clock)
 {
-	return period->member == clock->member && (period->offset > 0 ? clock->offset : -clock->offset) > RIGHT_MS;
+	return period->member == clock->member &&
+		(period->offset > 0 ? clock->offset : -clock->offset) > RIGHT_MS;
 }
 
 /* Makes the newest period cover a wrong clock.  Returns whether that has changed anything. */

@@ -6,7 +6,7 @@
  *	known clocks			wrong ones			the date is that of
  *	only its own			unknown				its own
  *	a majority agrees		the others			the majority
- *	no majority				all					the one that continues the last majority; else any of them
+ *	no majority				all					the one that was not set; else any of them
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -132,7 +132,8 @@ judge(PgraftMemberClock *clock, const PgraftClockSample *sample, const PgraftClo
 	  const PgraftClocks *clocks)
 {
 	int64		base = sample->lowest;
-	int64		farthest = base - clocks->earliest > clocks->latest - base ? clocks->earliest : clocks->latest;
+	int64		farthest = base - clocks->earliest > clocks->latest - base ?
+		clocks->earliest : clocks->latest;
 
 	clock->state = majority != NULL && agree(sample, majority) ? PGRAFT_CLOCK_AGREES : PGRAFT_CLOCK_DIFFERS;
 	clock->base = base;

@@ -164,7 +164,7 @@ decide_schedule(Step *step)
 	return true;
 }
 
-/* Returns the microseconds until the scheduled time, by the slowest or the fastest clock that may be right. */
+/* Returns the microseconds until the scheduled time, by the slowest or fastest clock that may be right. */
 static int64
 time_to_schedule(const Step *step, bool by_fastest_clock)
 {
@@ -173,7 +173,8 @@ time_to_schedule(const Step *step, bool by_fastest_clock)
 	if (in->clocks == NULL || in->clocks->compared_at == 0)
 		return step->document->scheduled_at - in->date;
 	return step->document->scheduled_at -
-		pgraft_clock_date(by_fastest_clock ? in->clocks->latest : in->clocks->earliest, in->boottime, in->date);
+		pgraft_clock_date(by_fastest_clock ? in->clocks->latest : in->clocks->earliest,
+						  in->boottime, in->date);
 }
 
 /* Returns the reason why the scheduled time has passed. */

@@ -328,7 +328,8 @@ describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t 
 	bool		is_returning = request.id == 0 && has_turn();
 
 	/* PostgreSQL notices that only at a reload (src/hooks/recovery_shmem.c) */
-	bool		is_raised = max_prepared_xacts > atoi(GetConfigOptionResetString("max_prepared_transactions"));
+	bool		is_raised = max_prepared_xacts >
+		strtol(GetConfigOptionResetString("max_prepared_transactions"), NULL, 10);
 
 	if (request.id != 0 && request.id != task.id)
 		task = (PgraftTask) {.id = request.id, .kind = request.kind};

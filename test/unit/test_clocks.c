@@ -69,7 +69,8 @@ compare(int n, const int64 *offsets, int64 delay)
 		inputs[i].member = (uint32) i + 1;
 		inputs[i].connected_for = offsets[i] == NEW ? 0 : HOUR;
 		if (offsets[i] != NONE && offsets[i] != NEW)
-			pgraft_clock_hear(&inputs[i].sample, EPOCH_S * INT64CONST(1000) + now + offsets[i] - (i > 0 ? delay : 0),
+			pgraft_clock_hear(&inputs[i].sample,
+							  EPOCH_S * INT64CONST(1000) + now + offsets[i] - (i > 0 ? delay : 0),
 							  i > 0 ? 1000 + delay : 0, now);
 	}
 	pgraft_clocks_compare(&clocks, inputs, n, now);
@@ -108,7 +109,7 @@ test_comparison(void)
 	ok(pgraft_clock_of(&clocks, 2) == NULL, "an old sample is no longer used");
 }
 
-/* Lets a minute pass with these clocks.  Returns whether the periods have changed, after a trip through text. */
+/* Lets a minute pass with these clocks.  Returns whether the periods have changed, and rereads them. */
 static bool
 pass_minute(uint32 primary, int64 first, int64 second, int64 third)
 {

@@ -560,7 +560,8 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		if (members[i].is_restarted && !was_removed(connection, members[i].id) &&
 			has_pending_restart(connection, members[i].id))
 		{
-			report_still_pending(connection, options, members[i].id, only_pending ? PG_LOG_ERROR : PG_LOG_WARNING);
+			report_still_pending(connection, options, members[i].id,
+								 only_pending ? PG_LOG_ERROR : PG_LOG_WARNING);
 			ctl_exit_unless(!only_pending);
 			return;
 		}

@@ -310,8 +310,8 @@ extern bool ctl_consult_primary(PGconn *primary, CtlTarget *target, int seconds)
 /* ---- wrong_clocks.c ---- */
 
 /*
- * Warns if a target time is in a period in which the primary's clock was wrong.  It asks `member`, or else reads
- * the local member's files.  Each argument may be NULL.
+ * Warns if a target time is in a period in which the primary's clock was wrong.  It asks `member`, or else
+ * reads the local member's files.  Each argument may be NULL.
  */
 extern void ctl_warn_of_wrong_clock(PGconn *member, const char *data_directory, const char *time);
 
