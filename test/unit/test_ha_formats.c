@@ -207,6 +207,14 @@ demands_fitness_check(int version)
 }
 
 static bool
+tests_logins(int version)
+{
+	begin_at(version, 3);
+	pgraft_add_problem(&document.members[0].problems, PGRAFT_CODE_FAILED_LOGINS, 1 << 1);
+	return pgraft_ha_is_unfit(&document, pgraft_ha_known_member(&document, 2));
+}
+
+static bool
 checks_sort_order(int version)
 {
 	begin_at(version, 3);
@@ -274,6 +282,7 @@ static const struct
 	{9, takes_order, "a restore can be ordered"},
 	{9, stores_order, "a snapshot has the order"},
 	{9, restore_needs_order, "a restore needs an order"},
+	{9, tests_logins, "a failed login makes a member unfit"},
 	{9, checks_sort_order, "members check their sort order"},
 	{9, has_floor_in_flushed_wal, "the primary's flushed WAL reaches the floor"},
 	{9, lone_primary_suffices, "the report of a primary that is alone in its sync set suffices"},
