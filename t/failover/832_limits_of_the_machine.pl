@@ -17,11 +17,17 @@ use Test::More;
 my $cluster = PgraftCluster->new(ha => 1, nodes => 3, timers => { stall => '2s' }, conf => "fsync = on\nwal_keep_size = 512MB\n");
 my $limits = $cluster->tempdir;
 
+$cluster->expect_failovers(no_space => 1, disk_hangs => 2, switchover => 'any');
 prepare(1, 'base', PGRAFT_FAULT_IS_QUOTA => 1);
+$cluster->form;
 prepare(2, 'pg_wal', PGRAFT_OPEN_FILES => 200, PGRAFT_INODES => "$limits/inodes", PGRAFT_QUOTA => "$limits/quota");
 prepare(3, 'pg_wal', PGRAFT_SECCOMP => 1);
-$cluster->expect_failovers(no_space => 1, disk_hangs => 2, switchover => 'any');
-$cluster->form;
+for my $id (2, 3)
+{
+	$cluster->node($id)->stop('fast');
+	$cluster->start_node($id);
+	$cluster->wait_stable(primary => 1);
+}
 $cluster->query(1, 'CREATE TABLE t (n int)');
 
 limit(inodes => 1000);

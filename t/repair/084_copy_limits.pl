@@ -6,33 +6,35 @@
 use strict;
 use warnings FATAL => 'all';
 
+use Digest::SHA qw(sha512);
 use PgraftCtl;
 use PgraftSystem qw(append);
 use Test::More;
 
 set_up('limits');
-my @join = ('join', member_options(2), '--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
+my @from = ('--from', "host=127.0.0.1 port=$port{1} user=$user passfile=$data{1}.superuser.pgpass");
+my @join = ('join', member_options(2), @from);
+my $table = "$data{1}/base/1/99999";
 my @rejoin = ('rejoin', '--yes', '--force', '-D', $data{2});
 
 succeeds([ 'init', member_options(1) ], qr/Member 1/, 'init');
-$cluster->query(1, "CREATE TABLE t WITH (fillfactor = 10) AS SELECT repeat('x', 500) FROM generate_series(1, 12000)");
+succeeds([ 'join', member_options(3), @from ], qr/Member 3/, 'join of member 3');
+append($table, "\0" x (80 << 20));
 append("$directory/inodes", "500\n");
 
 like(limited({ PGRAFT_INODES => "$directory/inodes" }, @join), qr/^1 .*does not fit.*needs \d+ inodes\.  500 are free/s,
 	'a copy is refused for a lack of inodes');
-like(limited({ PGRAFT_FREE_MB => 60 }, @join), qr/^1 .*does not fit.*The copy needs 1\d\d MB/s, 'a copy of 120 MB does not fit into 60 MB');
+like(limited({ PGRAFT_FREE_MB => 60 }, @join), qr/^1 .*does not fit.*The copy needs 1\d\d MB/s, 'a copy of over 100 MB does not fit into 60 MB');
 like(limited({ PGRAFT_FREE_MB => 60, PGRAFT_COMPRESSES => 1 }, @join), qr/^0 /, 'it fits if the disk compresses');
 $cluster->wait_stable(primary => 1, standbys => [2]);
 
-like(limited({ PGRAFT_FREE_MB => 20, PGRAFT_COMPRESSES => 1 }, @rejoin), qr/^0 .*removing the old data first/s,
+like(limited({ PGRAFT_FREE_MB => 25, PGRAFT_COMPRESSES => 1 }, @rejoin), qr/^0 .*removing the old data first/s,
 	'a compressed copy takes the place of the same data');
 $cluster->wait_stable(primary => 1, standbys => [2]);
 
-# The new table is smaller than the old one, until both are compressed.
-$cluster->query(2, 'SELECT pg_wal_replay_pause()');
-$cluster->query(1, 'DROP TABLE t; CREATE TABLE noise (b bytea); ALTER TABLE noise ALTER b SET STORAGE plain');
-$cluster->query(1, "INSERT INTO noise SELECT (SELECT string_agg(sha512((g * 1000 + i)::text::bytea), '') FROM generate_series(1, 125) i)"
-	  . ' FROM generate_series(1, 7000) g');
+# The new table is smaller than the old one, until both are compressed.  Empty page headers have no checksum.
+unlink($table) or die "could not remove \"$table\": $!";
+append($table, join('', map { "\0" x 64 . join('', map { sha512($_) } $_ * 127 .. $_ * 127 + 126) } 1 .. 7000));
 like(limited({ PGRAFT_FREE_MB => 20, PGRAFT_COMPRESSES => 1 }, @rejoin), qr/^1 .*does not fit.*Compressed, the copy needs/s,
 	'a copy that does not compress is refused');
 ok(-e "$data{2}/global/pg_control", 'the old data stays');

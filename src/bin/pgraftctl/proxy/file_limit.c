@@ -19,7 +19,7 @@
 
 #include "internal.h"
 
-#define LEAST_FILES 8			/* the consoles count as clients */
+#define LEAST_FILES 256			/* poll() refuses more entries than the limit */
 #define MOST_FILES (1024 * 1024)
 
 /* For PgBouncer's own files, and for clients that are about to be refused. */
@@ -29,24 +29,29 @@ static int	count_server_connections(void);
 
 static int	file_limit = MOST_FILES;
 
-void
+bool
 ctl_raise_file_limit(void)
 {
 	struct rlimit limit;
 
 	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-		return;
+		return true;
 	file_limit = (int) Min(limit.rlim_cur, MOST_FILES);
 	limit.rlim_cur = Max(limit.rlim_cur, Min(limit.rlim_max, MOST_FILES));
 	if (setrlimit(RLIMIT_NOFILE, &limit) == 0)
 		file_limit = (int) Min(limit.rlim_cur, MOST_FILES);
+	if (file_limit >= LEAST_FILES)
+		return true;
+	pg_log_error("the limit of %d open files is too low for a proxy, which needs %d", file_limit, LEAST_FILES);
+	pg_log_error_hint("Raise the hard limit, with LimitNOFILE= in systemd or \"ulimit -n\" in a shell.");
+	return false;
 }
 
 int
 ctl_fit_clients(int wanted)
 {
 	static int	reported = 0;
-	int			usable = Max(file_limit - SPARE_FILES(file_limit), LEAST_FILES);
+	int			usable = file_limit - SPARE_FILES(file_limit);
 	int			servers = count_server_connections();
 	int			clients = usable - (servers > 0 ? Min(servers, usable / 2) : usable / 2);
 

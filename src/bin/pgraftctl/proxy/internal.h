@@ -358,8 +358,8 @@ extern bool ctl_close_sockets(const CtlProxy *proxy, CtlPooler *pooler, const PG
 
 /* ---- file_limit.c ---- */
 
-/* Raises the soft limit of open files, which the PgBouncers inherit, as far as the hard one allows. */
-extern void ctl_raise_file_limit(void);
+/* Raises the soft limit of open files, which the PgBouncers inherit.  Prints an error if it stays too low. */
+extern bool ctl_raise_file_limit(void);
 
 /* Returns how many of the wanted clients a PgBouncer has descriptors for.  Warns once if that is fewer. */
 extern int	ctl_fit_clients(int wanted);

@@ -84,8 +84,7 @@ start(CtlProxy *proxy)
 	(void) signal(SIGINT, record_signal);
 	(void) signal(SIGHUP, record_signal);
 	(void) signal(SIGCHLD, record_signal);
-	ctl_raise_file_limit();
-	if (!claim_directory(proxy->directory))
+	if (!ctl_raise_file_limit() || !claim_directory(proxy->directory))
 		return false;
 	proxy->directory = own_directory;
 	if (!ctl_check_proxy_texts(proxy) || !ctl_check_proxy_files_and_ports(proxy) ||
