@@ -108,16 +108,17 @@ pgraft_limit_text(int limit)
 	return limit >= 0 && limit < (int) lengthof(texts) ? texts[limit] : "a limit on the disk";
 }
 
-/* Counts the file system's own limits.  One that counts no inodes reports none, or more free ones than all. */
+/* Counts the disk's own limits.  One that counts no inodes reports none, or more free ones than all. */
 static void
 count_disk(PgraftRoom *room, const struct statvfs *disk)
 {
 	uint64		bytes = (uint64) (disk->f_blocks - Min(disk->f_bfree, disk->f_blocks)) * disk->f_frsize;
+	uint64		total = bytes + (uint64) disk->f_bavail * disk->f_frsize;
 	uint64		inodes = disk->f_files - disk->f_ffree;
 
 	if (disk->f_blocks > 0)
 		count_space(room, room->project != 0 ? PGRAFT_LIMIT_PROJECT_SPACE : PGRAFT_LIMIT_SPACE,
-					(Usage) {.used = bytes, .hard = Max(bytes + (uint64) disk->f_bavail * disk->f_frsize, 1)});
+					(Usage) {.used = bytes, .hard = Max(total, 1)});
 	if (disk->f_files > 0 && disk->f_ffree <= disk->f_files)
 		count_inodes(room, room->project != 0 ? PGRAFT_LIMIT_PROJECT_INODES : PGRAFT_LIMIT_INODES,
 					 (Usage) {.used = inodes, .hard = inodes + disk->f_favail});
@@ -231,7 +232,8 @@ count_inodes(PgraftRoom *room, PgraftLimit limit, Usage usage)
 static uint64
 count_usage(PgraftRoom *room, PgraftLimit limit, Usage usage)
 {
-	uint64		first = usage.soft != 0 && (usage.hard == 0 || usage.soft < usage.hard) ? usage.soft : usage.hard;
+	uint64		first = usage.soft != 0 && (usage.hard == 0 || usage.soft < usage.hard) ?
+		usage.soft : usage.hard;
 	int			percent;
 
 	if (first == 0)

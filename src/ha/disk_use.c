@@ -12,7 +12,6 @@
  */
 #include "postgres.h"
 
-#include "access/xlog_internal.h"
 #include "storage/fd.h"
 
 #include "pgraft/disk_room.h"
@@ -44,7 +43,7 @@ pgraft_ha_find_full_disks(PgraftProblems *problems)
 	uint64		limits = report(problems, PGRAFT_CODE_DISK, measure_once(".", &seen));
 	int			kept;
 
-	limits |= report(problems, PGRAFT_CODE_WAL_DISK, measure_once(XLOGDIR, &seen));
+	limits |= report(problems, PGRAFT_CODE_WAL_DISK, measure_once("pg_wal", &seen));
 	limits |= report(problems, PGRAFT_CODE_STATE_DISK, measure_once(state, &seen));
 	limits |= report(problems, PGRAFT_CODE_TABLESPACE_DISK, fullest_tablespace(&seen));
 	if (limits != 0)

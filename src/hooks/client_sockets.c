@@ -4,9 +4,9 @@
  *	  Lets the consensus worker close the connection of a session that reacts to no signal.
  *
  * Each session publishes the number of its socket.  The worker takes a copy of that descriptor with
- * pidfd_getfd(), and shuts it down.  Yama, the seccomp profiles of containers, and Linux before 5.6 refuse that
- * call.  There each session has a thread that sleeps until the worker wakes it, and then shuts the socket down.
- * The thread calls no PostgreSQL code.
+ * pidfd_getfd(), and shuts it down.  Yama, the seccomp profiles of containers, and Linux before 5.6 refuse
+ * that call.  There each session has a thread that sleeps until the worker wakes it, and then shuts the
+ * socket down.  The thread calls no PostgreSQL code.
  *
  * Copyright (c) 2026, pgraft contributors
  *

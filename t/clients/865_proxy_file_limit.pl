@@ -32,7 +32,7 @@ eventually(sub { scalar(() = $proxy->said =~ /limit of 256 open files allows 104
 # each asks for TLS, and so has a descriptor once it has the answer
 my @clients = map { IO::Socket::INET->new("127.0.0.1:$proxy->{ports}{write}") or die "could not connect: $!" } 1 .. 110;
 $_->syswrite(pack('NN', 8, 80_877_103)) for @clients;
-$_->sysread(my $answer, 1) for @clients;
+$_->getc for @clients;
 like($proxy->ask('write', $shop), qr/max_client_conn/, 'the next client is refused');
 unlike($proxy->said, qr/Too many open files/, 'PgBouncer never lacks a descriptor');
 $proxy->stop;

@@ -4,11 +4,11 @@
  *	  Gives a process the limits of another machine.
  *
  * PGRAFT_INODES names a file with the free inodes of 100,000 on each disk.  PGRAFT_QUOTA names one with the
- * percentage that is used of the user's quota of space.  Both can change while the process runs, and an absent
- * file means no limit.  With PGRAFT_COMPRESSES, the kernel seems to have compressed each file.
+ * percentage that is used of the user's quota of space.  Both can change while the process runs, and an
+ * absent file means no limit.  With PGRAFT_COMPRESSES, the kernel seems to have compressed each file.
  *
- * PGRAFT_OPEN_FILES makes the postmaster hold so many descriptors, as io_uring does.  With PGRAFT_SECCOMP a real
- * seccomp filter kills each process that calls pidfd_getfd() or quotactl(), as SystemCallFilter= of systemd does.
+ * PGRAFT_OPEN_FILES makes the postmaster hold so many descriptors, as io_uring does.  With PGRAFT_SECCOMP a
+ * real seccomp filter kills each process that calls pidfd_getfd() or quotactl(), as one of systemd does.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -60,7 +60,8 @@ restrict_process(void)
 	for (long i = files != NULL ? strtol(files, NULL, 10) : 0; i > 0; i--)
 		(void) open("/dev/null", O_RDONLY | O_CLOEXEC);
 	if (getenv("PGRAFT_SECCOMP") != NULL &&
-		(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 || prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0))
+		(prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
+		 prctl(PR_SET_SECCOMP, SECCOMP_MODE_FILTER, &filter) != 0))
 		abort();
 }
 
@@ -101,13 +102,15 @@ int
 quotactl(int command, const char *device, int id, caddr_t answer)
 {
 	long		percent = read_limit("PGRAFT_QUOTA");
+	struct fs_disk_quota quota = {.d_blk_hardlimit = 100 * BLOCKS_PER_PERCENT};
 
 	if (percent < 0)
 		return (int) syscall(SYS_quotactl, command, device, id, answer);
+	quota.d_bcount = percent * BLOCKS_PER_PERCENT;
 	if ((unsigned int) command >> SUBCMDSHIFT == Q_XGETQSTAT)
 		*(struct fs_quota_stat *) answer = (struct fs_quota_stat) {.qs_flags = FS_QUOTA_UDQ_ENFD};
 	else
-		*(struct fs_disk_quota *) answer = (struct fs_disk_quota) {.d_bcount = percent * BLOCKS_PER_PERCENT, .d_blk_hardlimit = 100 * BLOCKS_PER_PERCENT};
+		*(struct fs_disk_quota *) answer = quota;
 	return 0;
 }
 

@@ -70,22 +70,30 @@ int
 statvfs(const char *path, struct statvfs *result)
 {
 	(void) path;
-	*result = (struct statvfs) {.f_frsize = 512, .f_blocks = row->disk[0], .f_bfree = row->disk[1],
-								.f_bavail = row->disk[2], .f_files = row->disk[3], .f_ffree = row->disk[4], .f_favail = row->disk[4]};
+	memset(result, 0, sizeof(*result));
+	result->f_frsize = 512;
+	result->f_blocks = row->disk[0];
+	result->f_bfree = row->disk[1];
+	result->f_bavail = row->disk[2];
+	result->f_files = row->disk[3];
+	result->f_ffree = result->f_favail = row->disk[4];
 	return 0;
 }
 
 int
 quotactl(int command, const char *device, int id, caddr_t answer)
 {
+	struct fs_disk_quota quota = {
+		.d_bcount = row->blocks[0], .d_blk_hardlimit = row->blocks[1], .d_blk_softlimit = row->blocks[2],
+		.d_btimer = (int) row->blocks[3], .d_icount = row->inodes[0], .d_ino_hardlimit = row->inodes[1]
+	};
+
 	(void) device;
 	(void) id;
 	if ((unsigned int) command >> SUBCMDSHIFT == Q_XGETQSTAT)
 		*(struct fs_quota_stat *) answer = (struct fs_quota_stat) {.qs_flags = row->enforced};
 	else
-		*(struct fs_disk_quota *) answer = (struct fs_disk_quota) {.d_bcount = row->blocks[0],
-																   .d_blk_hardlimit = row->blocks[1], .d_blk_softlimit = row->blocks[2], .d_btimer = (int) row->blocks[3],
-																   .d_icount = row->inodes[0], .d_ino_hardlimit = row->inodes[1]};
+		*(struct fs_disk_quota *) answer = quota;
 	return 0;
 }
 

@@ -3,8 +3,8 @@
  * file_limit.c
  *	  Keeps the clients of a PgBouncer within its limit of open files.
  *
- * Each connection takes a descriptor.  If clients took them all, PgBouncer could not connect to a new primary,
- * and would disconnect the clients that wait for it.
+ * Each connection takes a descriptor.  If clients took them all, PgBouncer could not connect to a new
+ * primary, and would disconnect the clients that wait for it.
  *
  * Copyright (c) 2026, pgraft contributors
  *

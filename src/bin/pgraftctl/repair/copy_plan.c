@@ -189,8 +189,9 @@ check_fit(const CtlDisk *disk)
 	else if (disk->best_share < 1)
 		pg_log_error_detail("Compressed, the copy needs " UINT64_FORMAT " to " UINT64_FORMAT " MB.  " UINT64_FORMAT
 							" MB are free, and the old data takes " UINT64_FORMAT " to " UINT64_FORMAT " MB.",
-							disk->needed.least / MEGABYTE, disk->needed.most / MEGABYTE, room->free_bytes / MEGABYTE,
-							disk->old.least / MEGABYTE, disk->old.most / MEGABYTE);
+							disk->needed.least / MEGABYTE, disk->needed.most / MEGABYTE,
+							room->free_bytes / MEGABYTE, disk->old.least / MEGABYTE,
+							disk->old.most / MEGABYTE);
 	else
 		pg_log_error_detail("The copy needs " UINT64_FORMAT " MB.  " UINT64_FORMAT " MB are free, and the old data takes "
 							UINT64_FORMAT " MB.", disk->needed.most / MEGABYTE, room->free_bytes / MEGABYTE,

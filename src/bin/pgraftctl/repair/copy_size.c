@@ -47,15 +47,16 @@ ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share
 		CppAsString2(CTL_SAMPLE_PIECES)
 	};
 	PGconn	   *source = connect_for_files(conninfo);
-	PGresult   *points = source != NULL ? ctl_try_query(source, POINTS, 2, parameters, CTL_LONG_SECONDS) : NULL;
+	PGresult   *points = source != NULL ?
+		ctl_try_query(source, POINTS, 2, parameters, CTL_LONG_SECONDS) : NULL;
 	CtlSample	sample = {0};
 	CtlSize		size;
 
 	for (int i = 0; i < PQntuples(points) && best_share < 1 && !ctl_end_requested; i++)
 	{
 		int64		offset = strtoi64(PQgetvalue(points, i, 2), NULL, 10);
-		PGresult   *piece = ctl_read_chunk(source, PQgetvalue(points, i, 1), offset - offset % CTL_PIECE_BYTES,
-										   CTL_PIECE_BYTES);
+		PGresult   *piece = ctl_read_chunk(source, PQgetvalue(points, i, 1),
+										   offset - offset % CTL_PIECE_BYTES, CTL_PIECE_BYTES);
 
 		/* a part of the sample would be that of the first files */
 		if (piece == NULL)

@@ -256,14 +256,16 @@ size_of_data(const char *data_directory, const char *parent)
 {
 	char	  **names = ctl_list_directory(ctl_paths(data_directory)->tablespaces);
 	int			n = 0;
-	char	  **paths = add_entries(add_entries(NULL, &n, data_directory), &n, ctl_paths(data_directory)->wal);
+	char	  **paths = add_entries(NULL, &n, data_directory);
 	CtlSize		size;
 
+	paths = add_entries(paths, &n, ctl_paths(data_directory)->wal);
 	for (char **name = names; *name != NULL; name++)
 		paths = add_path(paths, &n, psprintf("%s/pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, data_directory, *name));
 	size = ctl_size_of_copy(paths != NULL ? paths : CTL_WORDS(NULL), 0, parent);
 	ctl_free_list(names);
-	return (CtlSize) {size.least + size.least / 10, size.most + size.most / 10, size.inodes + size.inodes / 10};
+	ctl_add_size(&size, (CtlSize) {size.least / 10, size.most / 10, size.inodes / 10});
+	return size;
 }
 
 /* Adds what a saved copy keeps of a directory to a list of *n paths, and returns the list. */

@@ -24,7 +24,8 @@
 static double stored_share(const CtlStanza *stanza, const CtlBackup *backup);
 
 CtlSize
-ctl_size_of_backup(const CtlStanza *stanza, const CtlBackup *backup, const char *directory, const char *member)
+ctl_size_of_backup(const CtlStanza *stanza, const CtlBackup *backup, const char *directory,
+				   const char *member)
 {
 	double		share = stored_share(stanza, backup);
 	char	   *tables = member != NULL ? psprintf("%s/base/.", member) : NULL;
@@ -60,7 +61,8 @@ ctl_check_backup_fits(const CtlStanza *stanza, const CtlBackup *backup, const ch
 	CtlSize		needed;
 	uint64		available;
 
-	if (!ctl_exists(member, CTL_CONTROL_FILE) || !ctl_free_space(member, &available) || available >= backup->size)
+	if (!ctl_exists(member, CTL_CONTROL_FILE) || !ctl_free_space(member, &available) ||
+		available >= backup->size)
 		return true;
 	needed = ctl_size_of_backup(stanza, backup, member, member);
 	available += ctl_size_to_free(CTL_WORDS(psprintf("%s/.", member)), ctl_best_share(member)).most;

@@ -321,7 +321,8 @@ check_space(const CtlUpgrade *upgrade, PGconn *connection)
 
 	/* the kit has the catalogs once more */
 	uint64		catalogs = databases != NULL ? strtou64(databases, NULL, 10) * 2 : 0;
-	CtlSize		linked = {catalogs * CATALOG_MB * MEGABYTE, catalogs * CATALOG_MB * MEGABYTE, catalogs * CATALOG_INODES};
+	uint64		bytes = catalogs * CATALOG_MB * MEGABYTE;
+	CtlSize		linked = {bytes, bytes, catalogs * CATALOG_INODES};
 
 	return databases != NULL &&
 		check_free_space(upgrade, strcmp(upgrade->mode, "copy") != 0 ? linked :

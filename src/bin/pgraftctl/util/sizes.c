@@ -5,8 +5,8 @@
  *
  * Btrfs tells only root how well it has compressed a file, and no disk can tell that of data which it has
  * yet to get.  So pgraftctl compresses a sample itself.  It does not know the disk's algorithm, and
- * therefore makes two estimates.  PostgreSQL's own algorithm stands for LZ4 and LZO.  The entropy of its output
- * stands for zstd and zlib.
+ * therefore makes two estimates.  PostgreSQL's own algorithm stands for LZ4 and LZO.  The entropy of its
+ * output stands for zstd and zlib.
  *
  * Copyright (c) 2026, pgraft contributors
  *
