@@ -90,7 +90,7 @@ extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *
 
 /* ---- src/hba/hba_admission.c ---- */
 
-/* Adds a defect for an invalid file, and for each proxy that this server would refuse.  Needs a transaction. */
+/* Adds a defect for an invalid file, and each proxy that this server refuses.  Needs a transaction. */
 extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file);
 
 /* Returns the hint that admits the members on all servers. */

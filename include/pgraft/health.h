@@ -41,7 +41,6 @@ typedef enum PgraftProblemUnit
 	PGRAFT_UNIT_TIME,			/* seconds since the Unix epoch */
 	PGRAFT_UNIT_DATABASE,		/* an OID; 0 = none in particular */
 	PGRAFT_UNIT_DATABASES,		/* a set of defects (fitness.h) of databases */
-	PGRAFT_UNIT_LOGINS,			/* the same of logins */
 	PGRAFT_UNIT_ARCHIVER,		/* the same of a PgraftArchiverFault */
 	PGRAFT_UNIT_SLOT,			/* see pgraft_hash_slot_name() */
 	PGRAFT_UNIT_SESSION_STATE,	/* see PGRAFT_CODE_SESSION_STATE */
@@ -147,8 +146,9 @@ extern char *pgraft_finding_text(const PgraftFinding *finding);
 /* Returns "ok", "warning" or "critical". */
 extern const char *pgraft_severity_name(PgraftSeverity severity);
 
-/* Returns why another member cannot log in to the server.  pgraft_ha_find_locked_out() must have found one. */
-extern PgraftFinding *pgraft_explain_locked_out(const PgraftHaDocument *document, const PgraftHaMember *server);
+/* Returns why the member that pgraft_ha_find_locked_out() has found cannot log in to the server. */
+extern PgraftFinding *pgraft_explain_locked_out(const PgraftHaDocument *document,
+												const PgraftHaMember *server);
 
 /* Returns the findings in a member's report, without codes that have no rule. */
 extern List *pgraft_read_problems(uint32 member, const PgraftProblems *problems);

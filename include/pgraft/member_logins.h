@@ -44,8 +44,8 @@ extern uint64 pgraft_encode_failed_logins(const PgraftLoginCause *causes, int n)
 extern PgraftLoginCause pgraft_decode_failed_login(uint64 value, int position);
 
 /* Returns why the client's last login to the server has failed. */
-extern PgraftLoginCause pgraft_ha_login_failure(const PgraftHaDocument *document, const PgraftHaMember *client,
-												const PgraftHaMember *server);
+extern PgraftLoginCause pgraft_ha_login_failure(const PgraftHaDocument *document,
+												const PgraftHaMember *client, const PgraftHaMember *server);
 
 /* Returns the primary or a streaming member if it could not stream from the server, and otherwise NULL. */
 extern const PgraftHaMember *pgraft_ha_find_locked_out(const PgraftHaDocument *document,

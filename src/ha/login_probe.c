@@ -85,7 +85,8 @@ pgraft_read_own_role(void)
 	until = SysCacheGetAttr(AUTHNAME, row, Anum_pg_authid_rolvaliduntil, &is_null);
 	role.has_expired = !is_null && DatumGetTimestampTz(until) < GetCurrentTimestamp();
 	role.lacks_login = !found->rolcanlogin;
-	role.lacks_group = PGRAFT_IS_OWN_ROLE(name) && OidIsValid(group) && !is_member_of_role_nosuper(found->oid, group);
+	role.lacks_group = PGRAFT_IS_OWN_ROLE(name) && OidIsValid(group) &&
+		!is_member_of_role_nosuper(found->oid, group);
 	hash = hash_combine(HeapTupleHeaderGetRawXmin(row->t_data),
 						hash_bytes((const unsigned char *) &role, sizeof(role)));
 	ReleaseSysCache(row);
@@ -121,7 +122,7 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 
 		for (int i = 0; i < n; i++)
 		{
-			sockets[i] = (struct pollfd) {.fd = PQsocket(attempts[i].connection), .events = attempts[i].awaits};
+			sockets[i] = (struct pollfd) {PQsocket(attempts[i].connection), attempts[i].awaits, 0};
 			is_waiting |= attempts[i].connection != NULL;
 		}
 		if (!is_waiting)
@@ -134,7 +135,8 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 		{
 			if (sockets[i].revents != 0)
 				advance(&attempts[i]);
-			else if (attempts[i].connection != NULL && pgraft_monotonic_ms() >= attempts[i].moved_at + STALL_MS)
+			else if (attempts[i].connection != NULL &&
+					 pgraft_monotonic_ms() >= attempts[i].moved_at + STALL_MS)
 				observe_stall(&attempts[i]);
 			if (attempts[i].connection != NULL && pgraft_monotonic_ms() >= deadline)
 				end_login(&attempts[i], PGRAFT_LOGIN_UNKNOWN);
@@ -149,8 +151,8 @@ begin_login(Attempt *attempt, bool is_for_rewind)
 	static const char *const keywords[] = {"dbname", "replication", "dbname", "application_name", "options", NULL};
 	const PgraftHaMember *server = attempt->server;
 	const char *const values[] = {
-		pgraft_ha_complete_conninfo(PrimaryConnInfo, server->host, pgraft_ha_choose_upstream_address(server->host),
-									server->port, NULL),
+		pgraft_ha_complete_conninfo(PrimaryConnInfo, server->host,
+									pgraft_ha_choose_upstream_address(server->host), server->port, NULL),
 		is_for_rewind ? "database" : "true", is_for_rewind ? "postgres" : "replication", PGRAFT_FITNESS_PROBE,
 		psprintf("%-*s", PGRAFT_LOGIN_PADDING, pgraft_standby_option("options")), NULL
 	};
@@ -188,7 +190,8 @@ advance(Attempt *attempt)
 
 	(void) ioctl(PQsocket(attempt->connection), FIONREAD, &readable);
 	seen->is_answered |= readable > 0;
-	seen->uses_tls = PQstatus(attempt->connection) == CONNECTION_SSL_STARTUP || PQsslInUse(attempt->connection);
+	seen->uses_tls = PQstatus(attempt->connection) == CONNECTION_SSL_STARTUP ||
+		PQsslInUse(attempt->connection);
 	status = PQconnectPoll(attempt->connection);
 	seen->is_connected = PQstatus(attempt->connection) != CONNECTION_STARTED;
 	attempt->awaits = status == PGRES_POLLING_READING ? POLLIN : POLLOUT;

@@ -124,7 +124,8 @@ watch_replication(raft_time now)
 {
 	static raft_time unanswered_since = 0;
 	raft_time	heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
-	bool		is_unanswered = !RecoveryInProgress() ? pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0 :
+	bool		is_unanswered = !RecoveryInProgress() ?
+		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0 :
 		pg_atomic_read_u64(&pgraft_ha_shared->wal_asked_at) > heard;
 
 	if (!is_unanswered)
@@ -148,8 +149,9 @@ static uint64
 hash_circumstances(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
 	const uint64 parts[] = {
-		stamp, member->problems.values[PGRAFT_CODE_LOGIN_STAMP], string_hash(member->host, sizeof(member->host)),
-		member->port, pg_atomic_read_u32(&pgraft_ha_shared->unreached) == member->id,
+		stamp, member->problems.values[PGRAFT_CODE_LOGIN_STAMP],
+		string_hash(member->host, sizeof(member->host)), member->port,
+		pg_atomic_read_u32(&pgraft_ha_shared->unreached) == member->id,
 		has_stopped_with(document, member->id) ? stopped_since : 0
 	};
 

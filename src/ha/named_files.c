@@ -232,8 +232,8 @@ check_subscriptions(PgraftDefects *defects)
 	{
 		Form_pg_subscription subscription = (Form_pg_subscription) GETSTRUCT(row);
 		bool		is_null;
-		Datum		conninfo = heap_getattr(row, Anum_pg_subscription_subconninfo, RelationGetDescr(relation),
-											&is_null);
+		Datum		conninfo = heap_getattr(row, Anum_pg_subscription_subconninfo,
+											RelationGetDescr(relation), &is_null);
 
 		if (subscription->subdbid == MyDatabaseId && subscription->subenabled && !is_null)
 			check_connection_files(defects, NameStr(subscription->subname), TextDatumGetCString(conninfo));

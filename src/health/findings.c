@@ -30,7 +30,6 @@
 #include "internal.h"
 
 static PgraftFinding *make_finding(const PgraftHealthRule *rule, uint32 member, const char *const *arguments);
-static char *expand(const char *text, uint32 member, const char *const *arguments);
 static const char *value_text(const PgraftHealthRule *rule, int64 value);
 static const char *archiver_text(uint32 fault);
 static const char *slot_text(int64 hash);
@@ -140,14 +139,13 @@ make_finding(const PgraftHealthRule *rule, uint32 member, const char *const *arg
 	finding->rule = rule;
 	finding->severity = rule->severity;
 	finding->member = member;
-	finding->detail = expand(rule->detail, member, arguments);
-	finding->hint = rule->hint != NULL ? expand(rule->hint, member, arguments) : NULL;
+	finding->detail = pgraft_health_expand(rule->detail, member, arguments);
+	finding->hint = rule->hint != NULL ? pgraft_health_expand(rule->hint, member, arguments) : NULL;
 	return finding;
 }
 
-/* Replaces the placeholders that health.h describes. */
-static char *
-expand(const char *text, uint32 member, const char *const *arguments)
+char *
+pgraft_health_expand(const char *text, uint32 member, const char *const *arguments)
 {
 	StringInfoData result;
 
@@ -191,8 +189,6 @@ value_text(const PgraftHealthRule *rule, int64 value)
 		case PGRAFT_UNIT_DATABASES:
 			return pgraft_defect_subject(value) != 0 ? pgraft_health_database(pgraft_defect_subject(value)) :
 				"a rule of \"pg_hba.conf\"";
-		case PGRAFT_UNIT_LOGINS:
-			return pgraft_defect_subject(value) != 0 ? "members" : "a member or a proxy";
 		case PGRAFT_UNIT_ARCHIVER:
 			return archiver_text(pgraft_defect_subject(value));
 		case PGRAFT_UNIT_SLOT:

@@ -119,6 +119,9 @@ extern const char *pgraft_health_stored(const char *key);
 extern PgraftFinding *pgraft_health_find(HealthContext *context, PgraftCode code, uint32 member,
 										 const char *const *arguments);
 
+/* Returns a text with the arguments for $1 and so on, the member for $M, and its name for $N. */
+extern char *pgraft_health_expand(const char *text, uint32 member, const char *const *arguments);
+
 /* Removes a reported finding, because the check can say more.  Returns whether it was there. */
 extern bool pgraft_health_take(HealthContext *context, PgraftCode code, uint32 member);
 

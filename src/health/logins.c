@@ -70,7 +70,6 @@ static void explain_cause(HealthContext *context, PgraftLoginCause cause);
 static bool has_failed(const HealthContext *context, int client, int server, PgraftLoginCause cause);
 static void explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 others);
 static const char *role_of(const char *member);
-static char *fill(const char *text, const char *first, const char *member);
 
 void
 pgraft_explain_failed_logins(HealthContext *context)
@@ -117,8 +116,10 @@ has_failed(const HealthContext *context, int client, int server, PgraftLoginCaus
 	const PgraftHaMember *members = context->document.members;
 	const PgraftProblems *report = pgraft_health_problems_of(context, members[client].id);
 
-	return client != server && pgraft_decode_failed_login(report->values[PGRAFT_CODE_FAILED_LOGINS], server) == cause &&
-		pgraft_health_answers(context, members[client].id) && pgraft_health_answers(context, members[server].id);
+	return client != server &&
+		pgraft_decode_failed_login(report->values[PGRAFT_CODE_FAILED_LOGINS], server) == cause &&
+		pgraft_health_answers(context, members[client].id) &&
+		pgraft_health_answers(context, members[server].id);
 }
 
 /* Adds a finding for the member at a position.  `others` has a bit for each position that it affects. */
@@ -145,10 +146,11 @@ explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 other
 		is_own |= explanation->side == AT_SERVER ? other == context->self && id == own->member :
 			id == context->self && other == own->member;
 	}
-	finding->detail = fill(explanation->detail, names.data, name);
+	finding->detail = pgraft_health_expand(explanation->detail, id, (const char *const[3]) {names.data});
 	if (is_own && own->cause == cause && own->message[0] != '\0')
 		finding->detail = psprintf("%s (%s)", finding->detail, own->message);
-	finding->hint = explanation->hint != NULL ? fill(explanation->hint, role_of(name), name) :
+	finding->hint = explanation->hint != NULL ?
+		pgraft_health_expand(explanation->hint, id, (const char *const[3]) {role_of(name)}) :
 		psprintf("%s  If an earlier line of \"pg_hba.conf\" on %s rejects the login or asks for something else, "
 				 "remove it, and run \"SELECT pg_reload_conf()\" there.", pgraft_admit_members_hint(), name);
 }
@@ -162,16 +164,6 @@ role_of(const char *member)
 
 	truncate_identifier(role, (int) strlen(role), false);
 	return quote_identifier(PGRAFT_IS_OWN_ROLE(own) ? role : own);
-}
-
-/* Replaces $1 and $N in a text. */
-static char *
-fill(const char *text, const char *first, const char *member)
-{
-	const char *mark = strchr(text, '$');
-
-	return mark == NULL ? pstrdup(text) :
-		psprintf("%.*s%s%s", (int) (mark - text), text, mark[1] == 'N' ? member : first, fill(mark + 2, first, member));
 }
 
 PgraftFinding *

@@ -76,11 +76,12 @@ static const PgraftHealthRule rules[] = {
 		"\"CHECKPOINT\" on the primary then opens the standby at once.",
 	},
 	{.code = PGRAFT_CODE_LOGINS_REFUSED, .check = "fitness", .severity = PGRAFT_WARNING,
-		.unit = PGRAFT_UNIT_LOGINS,
-		.meaning = "A member's \"pg_hba.conf\" or its setting \"ssl\" would refuse the next login of a member or a proxy.",
-		.detail = "would refuse the next login of $1, because of its \"pg_hba.conf\" or TLS settings",
+		.unit = PGRAFT_UNIT_NONE,
+		.meaning = "A member has failed to log in to another one as it would to stream from it, because of a rule, its role or "
+		"password, TLS, or lost packets.  Or a member's \"pg_hba.conf\" is invalid, or would refuse a proxy.",
+		.detail = "would refuse the next login of a member or a proxy, because of its \"pg_hba.conf\"",
 		.hint = "\"pgraftctl status\" on $N names the login, and the command that admits it.",
-		.advice = "Follow the hint on that member.  Its \"pgraftctl hba add\" adds a shared rule, which pgraft restores "
+		.advice = "Follow the hint, which depends on the cause.  Its \"pgraftctl hba add\" adds a shared rule, which pgraft restores "
 		"whenever a tool replaces the file.  An invalid line, or an earlier one that rejects the login, must be corrected.",
 	},
 	{.code = PGRAFT_CODE_DATABASE_UNUSABLE, .check = "fitness", .severity = PGRAFT_WARNING,

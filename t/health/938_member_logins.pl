@@ -10,6 +10,8 @@ use warnings FATAL => 'all';
 use PgraftNetwork;
 use PgraftCluster;
 use PgraftNamespaces;
+use PgraftServer;
+use PgraftSystem qw(free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -18,9 +20,26 @@ my $CODES = "SELECT coalesce(string_agg(DISTINCT code, ','), '') $FINDINGS";
 my $AS_PGRAFTCTL = "SET application_name = 'pgraftctl';";
 my @LARGE = qw(-m length --length 1000:65535);
 
-my $cluster = PgraftCluster->new(ctl => 1, ha => 1, nodes => 3, network => 1, conf => "pgraft.commit_alone = on\nlog_replication_commands = on\n");
-$cluster->expect_failovers(switchover => 2, unreachable => 1);
+my $directory = $PostgreSQL::Test::Utils::tmp_check;
+my $sockets = PostgreSQL::Test::Utils::tempdir_short();
+my $cluster = PgraftCluster->new(ctl => 1, network => 1, nodes => 0, directory => $directory,
+	conf => "pgraft.commit_alone = on\nlog_replication_commands = on\nshared_buffers = 16MB\n");
+
+END
+{
+	local $? = 0;
+	$cluster->shut_down if $cluster && $cluster->{owner} == $$;
+}
+
+for my $id (1 .. 3)
+{
+	$cluster->{nodes}{$id} = PgraftServer->at(data => "$directory/server$id", host => $sockets, port => free_port(), foreign => 1);
+	$cluster->connect_to_network($id, $cluster->node($id));
+}
+$cluster->{wanted} = 3;
 $cluster->form;
+$cluster->expect_failovers(switchover => 1, unreachable => 1);
+$cluster->wait_stable(primary => 1);
 my $port = $cluster->node(2)->port;
 my $saved;
 
