@@ -30,6 +30,7 @@ StaticAssertDecl(PGRAFT_HA_MAX_MEMBERS <= FIRST_SHIFT, "each member needs a bit"
 
 static bool cannot_stream(const PgraftHaDocument *document, const PgraftHaMember *client,
 						  const PgraftHaMember *server);
+static bool has_stream_to_lose(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 uint64
 pgraft_encode_failed_logins(const PgraftLoginCause *causes, int n)
@@ -85,6 +86,16 @@ cannot_stream(const PgraftHaDocument *document, const PgraftHaMember *client, co
 		pgraft_ha_login_failure(document, server, client) == PGRAFT_LOGIN_PACKETS;
 }
 
+/* Returns whether a member serves or streams.  A failover ends all streams, so the last sync set counts. */
+static bool
+has_stream_to_lose(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	if (document->phase != PGRAFT_HA_SEALING)
+		return member->id == document->primary || member->state == PGRAFT_HA_MEMBER_STREAMING;
+	return member->id != document->old_primary &&
+		(member->reported || pgraft_ha_set_contains(&document->sync, member->id));
+}
+
 const PgraftHaMember *
 pgraft_ha_find_locked_out(const PgraftHaDocument *document, const PgraftHaMember *server)
 {
@@ -94,8 +105,7 @@ pgraft_ha_find_locked_out(const PgraftHaDocument *document, const PgraftHaMember
 	{
 		const PgraftHaMember *client = &document->members[i];
 
-		if (cannot_stream(document, client, server) &&
-			(client->id == document->primary || client->state == PGRAFT_HA_MEMBER_STREAMING))
+		if (cannot_stream(document, client, server) && has_stream_to_lose(document, client))
 			return client;
 	}
 	return NULL;

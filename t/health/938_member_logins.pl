@@ -175,12 +175,12 @@ sub try_fault
 	return;
 }
 
-# A login takes longer than the members wait, and the primary's stream is the only replication that works.
+# A login takes longer than the members wait.
 sub slow_server
 {
 	$cluster->query(2, 'ALTER SYSTEM SET pre_auth_delay = 9');
 	reload(2);
-	is($cluster->query(1, 'SELECT pgraft_switchover(2)'), 2, 'a server that is slow to answer stays fit');
+	is($cluster->query(3, 'SELECT pgraft_switchover(2)'), 2, 'a server that is slow to answer stays fit');
 	$cluster->query(2, 'ALTER SYSTEM RESET pre_auth_delay');
 	reload(2);
 	$cluster->wait_stable(primary => 2, repair => 1);
