@@ -191,14 +191,16 @@ sub slow_server
 sub lose_large_packets_of_primary
 {
 	$cluster->set_timers(stall => '2s');
-	drop($_, '--sport', $port, qw(-m length --length 1490:65535), PgraftNamespaces::sent_by(2)) for 1, 3;
+
+	# a standby sends only small packets
+	drop(2, '--dport', $port, @LARGE);
 	reload(2);
 	$cluster->eventually_is(1, "SELECT string_agg(node_id || ' ' || detail, ',') ~ '^2 .*large packets.*node1 and node3' $FINDINGS", 't',
 		'health blames a primary whose large packets are lost');
 	is($cluster->query(2, "SELECT count(*) FROM pgraft_health_findings() WHERE code = 'port_unreachable'"), 0,
 		'it is not unreachable while its standbys stream');
-	$cluster->query(2, "SET synchronous_commit = local; SELECT pg_logical_emit_message(true, '', repeat('x', 20000)) IS NULL");
-	$cluster->query(2, 'SELECT pg_switch_wal()');
+	drop($_, '--sport', $port, @LARGE, PgraftNamespaces::sent_by(2)) for 1, 3;
+	isnt(($cluster->try_query(2, "SELECT pg_logical_emit_message(true, '', repeat('x', 20000))"))[0], 0, 'a large commit is not acknowledged');
 	my $new = $cluster->wait_primary(not => 2);
 
 	is($cluster->query($new, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'unreachable',

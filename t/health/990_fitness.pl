@@ -61,7 +61,7 @@ my @drifts = (
 		command => qr/"(pgraftctl restart \d+)"/
 	},
 	{
-		name => 'a missing library', code => 'library_missing', cause => qr/database "shop": extension "plpgsql" needs "extra"/,
+		name => 'a missing library', code => 'library_missing', cause => qr/database "shop" needs: extension "plpgsql" needs "extra"/,
 		drift => sub { rename("$libraries/$_[0]", "$libraries/removed") }, repair => sub { rename("$libraries/removed", "$libraries/$_[0]") },
 		command => qr/"(SELECT pg_reload_conf\(\))"/
 	},
