@@ -194,6 +194,16 @@ pgraft_check_sync_standbys(HealthContext *context)
 	pgraft_find_local_commits(context);
 }
 
+bool
+pgraft_health_lacks_standbys(const HealthContext *context)
+{
+	int			streaming = 0;
+
+	for (int i = 0; i < context->document.n_members; i++)
+		streaming += pgraft_health_streams(context, &context->document.members[i]);
+	return streaming < context->document.sync.k;
+}
+
 /*
  * The primary reports a commit that has waited for a second.  A shorter wait is normal, unless
  * the standbys that could end it are known to be missing.
@@ -203,15 +213,11 @@ pgraft_check_commits(HealthContext *context)
 {
 	const PgraftHaDocument *document = &context->document;
 	int			waiting = pgraft_read_commit_waits().n;
-	int			streaming = 0;
 	bool		reported = pgraft_health_take(context, PGRAFT_CODE_COMMITS_WAIT, context->self);
-	int			i;
 
-	for (i = 0; i < document->n_members; i++)
-		streaming += pgraft_health_streams(context, &document->members[i]);
 	context->summary = psprintf("%d sessions%s are waiting for standbys.", waiting,
 								document->primary == context->self ? "" : " of this server");
-	if (waiting > 0 && (reported || streaming < document->sync.k ||
+	if (waiting > 0 && (reported || pgraft_health_lacks_standbys(context) ||
 						pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0))
 		FIND(context, PGRAFT_CODE_COMMITS_WAIT, context->self, NULL);
 }

@@ -180,6 +180,9 @@ extern void pgraft_check_fence(HealthContext *context);
 /* Checks that commits wait for the configured number of standbys. */
 extern void pgraft_check_sync_standbys(HealthContext *context);
 
+/* Returns whether fewer standbys stream than a commit waits for. */
+extern bool pgraft_health_lacks_standbys(const HealthContext *context);
+
 /* Checks whether commits are stuck waiting for standbys. */
 extern void pgraft_check_commits(HealthContext *context);
 

@@ -148,13 +148,22 @@ find_pending(HealthContext *context, const PgraftHaSetting *settings)
 	for (i = 0; i < PGRAFT_HA_SETTINGS; i++)
 	{
 		const char *next = pstrdup(GetConfigOptionResetString(settings[i].name));
+		int			shared;
+		PgraftFinding *finding;
 
-		if (strcmp(next, NUMBER(settings[i].own)) != 0)
-			FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name,
-				 NUMBER(settings[i].own),
-				 psprintf(", because a standby keeps its primary's value.  It is set to %s", next))->hint =
-				psprintf("To lower it on all members, finish all prepared transactions, and run "
-						 "\"pgraftctl config set %s=%s --restart\".", settings[i].name, next);
+		if (strcmp(next, NUMBER(settings[i].own)) == 0)
+			continue;
+		finding = FIND(context, PGRAFT_CODE_RESTART_PENDING, context->self, settings[i].name,
+					   NUMBER(settings[i].own),
+					   psprintf(", because a standby keeps its primary's value.  It is set to %s", next));
+
+		/* a lower value of this member alone may be an oversight */
+		if (pgraft_read_shared_integer(settings[i].name, &shared) && strcmp(next, NUMBER(shared)) == 0)
+			finding->hint = psprintf("To lower it on all members, finish all prepared transactions, and run "
+									 "\"pgraftctl config set %s=%s --restart\".", settings[i].name, next);
+		else
+			finding->hint = psprintf("Set one value for all members, as with \"pgraftctl config set %s=%d --restart\".",
+									 settings[i].name, settings[i].own);
 	}
 }
 

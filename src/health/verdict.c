@@ -92,7 +92,8 @@ judge_working_primary(HealthContext *context, const char *primary)
 
 	if (context->document.phase == PGRAFT_HA_DRAINING)
 		conclude(context, PGRAFT_WRITES_NO, psprintf("%s is handing over in a switchover", primary));
-	else if (commits != NULL && commits->rule->code == PGRAFT_CODE_COMMITS_WAIT)
+	else if ((commits != NULL && commits->rule->code == PGRAFT_CODE_COMMITS_WAIT) ||
+			 pgraft_health_lacks_standbys(context))
 		conclude(context, PGRAFT_WRITES_NO, psprintf("commits on %s wait for standbys", primary));
 	else if (fault != NULL && fault->severity == PGRAFT_CRITICAL &&
 			 fault->member == context->document.primary)

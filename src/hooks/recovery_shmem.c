@@ -179,7 +179,7 @@ read_needed(const ControlFileData *control, RecoveryShmem *needed)
 	needed->backends = (int64) control->MaxConnections + control->max_worker_processes +
 		control->max_wal_senders + others;
 	needed->prepared = count_prepared_files();
-	if (control->state != DB_SHUTDOWNED && control->max_prepared_xacts > outdated_prepared)
+	if (control->state != DB_SHUTDOWNED && control->max_prepared_xacts != outdated_prepared)
 		needed->prepared = Max(needed->prepared, control->max_prepared_xacts);
 	needed->locks = control->max_locks_per_xact * (needed->backends + needed->prepared);
 }
@@ -322,7 +322,8 @@ redo_xlog(XLogReaderState *record)
 	EnableHotStandby = false;
 	original.rm_redo(record);
 	EnableHotStandby = hot_standby;
-	pgraft_ha_shared->may_be_short = change.max_prepared_xacts > Max(max_prepared_xacts, outdated_prepared);
+	pgraft_ha_shared->may_be_short = change.max_prepared_xacts > max_prepared_xacts &&
+		change.max_prepared_xacts != outdated_prepared;
 }
 
 /*

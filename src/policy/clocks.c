@@ -5,7 +5,8 @@
  *
  *	known clocks			wrong ones			the date is that of
  *	only its own			unknown				its own
- *	a majority agrees		the others			the majority
+ *	all agree				none				any of them
+ *	most members agree		the others			the majority
  *	no majority				all					the one that was not set; else any of them
  *
  * Copyright (c) 2026, pgraft contributors
@@ -25,7 +26,7 @@
 
 static int	sort_known(const PgraftClockInput *inputs, int n, int64 now, const PgraftClockInput **known);
 static bool is_fresh(const PgraftClockSample *sample, int64 now);
-static const PgraftClockSample *find_majority(const PgraftClockInput *const *known, int n);
+static const PgraftClockSample *find_majority(const PgraftClockInput *const *known, int n, int n_members);
 static bool agree(const PgraftClockSample *a, const PgraftClockSample *b);
 static void judge(PgraftMemberClock *clock, const PgraftClockSample *sample,
 				  const PgraftClockSample *majority, const PgraftClocks *clocks);
@@ -47,7 +48,7 @@ pgraft_clocks_compare(PgraftClocks *clocks, const PgraftClockInput *inputs, int 
 {
 	const PgraftClockInput *known[RAFT_MAX_MEMBERS];
 	int			n_known = sort_known(inputs, n, now, known);
-	const PgraftClockSample *majority = n_known > 1 ? find_majority(known, n_known) : NULL;
+	const PgraftClockSample *majority = n_known > 1 ? find_majority(known, n_known, n) : NULL;
 	int			i;
 
 	clocks->compared_at = now;
@@ -106,9 +107,9 @@ is_fresh(const PgraftClockSample *sample, int64 now)
 	return sample->taken_at != 0 && now < sample->taken_at + SAMPLE_LIFE_MS;
 }
 
-/* Returns the median of the sorted clocks if most of them agree with it, and otherwise NULL. */
+/* Returns the median of the sorted clocks if all of them or most members agree with it, or else NULL. */
 static const PgraftClockSample *
-find_majority(const PgraftClockInput *const *known, int n)
+find_majority(const PgraftClockInput *const *known, int n, int n_members)
 {
 	const PgraftClockSample *median = &known[n / 2]->sample;
 	int			n_agreeing = 0;
@@ -116,7 +117,7 @@ find_majority(const PgraftClockInput *const *known, int n)
 
 	for (i = 0; i < n; i++)
 		n_agreeing += agree(&known[i]->sample, median);
-	return 2 * n_agreeing > n ? median : NULL;
+	return n_agreeing == n || 2 * n_agreeing > n_members ? median : NULL;
 }
 
 static bool

@@ -101,8 +101,13 @@ pgraft_has_pending_restart(void)
 	PgraftSettingEntry **entries = pgraft_all_settings(&n);
 
 	for (int i = 0; i < n; i++)
-		if (pgraft_read_entry(entries[i]).is_pending)
+	{
+		PgraftSetting setting = pgraft_read_entry(entries[i]);
+
+		/* no restart applies a value that these override */
+		if (setting.is_pending && setting.source != PGC_S_ARGV && setting.source != PGC_S_OVERRIDE)
 			return true;
+	}
 	return false;
 }
 

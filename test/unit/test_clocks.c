@@ -43,6 +43,7 @@ static const Row rows[] = {
 	{"a slow link hides no wrong clock", 3, {0, -60000, 0}, 2900, "=!=", 0, 0},
 	{"a ping that has waited for long shows nothing", 3, {0, 0, 0}, 20000, "???", 0, 0},
 	{"three of five outvote two", 5, {HOUR, 0, -HOUR, 0, 0}, 0, "!=!==", 0, 0},
+	{"two of five outvote nobody", 5, {0, HOUR, HOUR, NONE, NONE}, 0, "!!!??", 0, HOUR},
 	{"one of two may be right", 2, {0, HOUR}, 0, "!!", 0, HOUR},
 	{"two of four are no majority", 4, {0, 0, -HOUR, -HOUR}, 0, "!!!!", -HOUR, 0},
 	{"three clocks can all differ", 3, {0, HOUR, -HOUR}, 0, "!!!", -HOUR, HOUR},

@@ -85,8 +85,6 @@ static int	report_timeout(PGconn *connection, const CtlOptions *options, const c
 static void restart_members(PGconn *connection, const CtlOptions *options, Member *members, int n,
 							bool only_pending);
 static bool has_pending_restart(PGconn *connection, const char *id);
-static void report_still_pending(PGconn *connection, const CtlOptions *options, const char *id,
-								 enum pg_log_level level);
 static char *wait_for_primary(PGconn *connection, const CtlOptions *options);
 static void switch_over(PGconn *connection, const CtlOptions *options, Member *members, int n);
 static Member *choose_next(Member *members, int n, const char *primary);
@@ -560,8 +558,11 @@ restart_members(PGconn *connection, const CtlOptions *options, Member *members, 
 		if (members[i].is_restarted && !was_removed(connection, members[i].id) &&
 			has_pending_restart(connection, members[i].id))
 		{
-			report_still_pending(connection, options, members[i].id,
-								 only_pending ? PG_LOG_ERROR : PG_LOG_WARNING);
+			enum pg_log_level level = only_pending ? PG_LOG_ERROR : PG_LOG_WARNING;
+
+			ctl_log(level, PG_LOG_PRIMARY, "member %s was restarted, but a setting is still not in effect there", members[i].id);
+			ctl_log(level, PG_LOG_DETAIL, "A standby keeps the primary's \"max_prepared_transactions\", unless a lower value is shared and suffices.");
+			ctl_log(level, PG_LOG_HINT, "\"pgraftctl status\" on that member names the setting, and the command that applies it.");
 			ctl_exit_unless(!only_pending);
 			return;
 		}
@@ -572,18 +573,6 @@ static bool
 has_pending_restart(PGconn *connection, const char *id)
 {
 	return read_text(connection, "SELECT pending_restart FROM pgraft_node_task($1::int)", id)[0] == 't';
-}
-
-/* Reports a member whose restart has not applied all its settings. */
-static void
-report_still_pending(PGconn *connection, const CtlOptions *options, const char *id, enum pg_log_level level)
-{
-	char	   *value = read_text(connection, "SELECT reset_val FROM pg_settings WHERE name = $1", "max_prepared_transactions");
-
-	ctl_log(level, PG_LOG_PRIMARY, "member %s was restarted, but a setting is still not in effect there", id);
-	ctl_log(level, PG_LOG_DETAIL, "A standby keeps the primary's \"max_prepared_transactions\", unless a lower value is shared and suffices.  A server's command line overrides any setting.");
-	ctl_log(level, PG_LOG_HINT, "\"pgraftctl status\" on that member names the setting.  To lower \"max_prepared_transactions\", finish all prepared transactions, and run \"%s\".",
-			ctl_command(options, psprintf("config set max_prepared_transactions=%s --restart", value)));
 }
 
 /*

@@ -29,9 +29,13 @@
 /* A clock that is less ahead hardly shortens a retention, which counts days. */
 #define FAST_SECONDS (10 * SECS_PER_MINUTE)
 
+/* The Unix time by the majority's clocks.  Release 1.6 has only the server's own. */
+#define CLUSTER_TIME \
+	"coalesce(nullif(current_setting('pgraft.cluster_time', true), '')::bigint, extract(epoch FROM now())::bigint)"
+
 /* Returns the proven backups while tests are scheduled, and the last proof is not overdue. */
 #define READ_PROVEN \
-	"SELECT pgraft_kv_get('" PGRAFT_TEST_PROVEN_KEY "') WHERE extract(epoch FROM now()) <" \
+	"SELECT pgraft_kv_get('" PGRAFT_TEST_PROVEN_KEY "') WHERE " CLUSTER_TIME " <" \
 	" substring(pgraft_kv_get('" PGRAFT_TEST_PASSED_KEY "'), '^[0-9]+')::numeric +" \
 	" substring(pgraft_kv_get('" PGRAFT_TEST_SCHEDULE_KEY "'), '^[0-9]+')::numeric * " CppAsString2(SECS_PER_DAY)
 
@@ -180,8 +184,8 @@ expire(PGconn *primary, const CtlStanza *stanza, const Retention *retention, con
 static bool
 has_fast_clock(PGconn *primary)
 {
-	const char *shown = ctl_value(ctl_try_query(primary, "SELECT current_setting('pgraft.cluster_time', true)", 0, NULL, CTL_SLOW_SECONDS));
-	int64		offset = shown != NULL && shown[0] != '\0' ? time(NULL) - strtoi64(shown, NULL, 10) : 0;
+	const char *shown = ctl_value(ctl_read(primary, "SELECT " CLUSTER_TIME, 0, NULL, CTL_OR_EXIT));
+	int64		offset = time(NULL) - strtoi64(shown, NULL, 10);
 	char		words[PGRAFT_CLOCK_OFFSET_SIZE];
 
 	if (offset < FAST_SECONDS)

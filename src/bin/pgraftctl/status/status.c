@@ -103,7 +103,7 @@ const CtlCommand ctl_cmd_status = {
 	"JSON and YAML have one object with the members, the failed checks in `problems`, and the state of the "
 	"cluster.  Its `summary` has the first line and the causes, and `writable` is `yes`, `no` or `unknown`.  "
 	"TSV and CSV have only the members.  In all four, `Lag (bytes)` is the receive lag.\n"
-	"A server of release 1.6, or a role without `pgraft_monitor`, gives each finding instead of the summary.\n"
+	"A server of release 1.6 gives each finding instead of the summary.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "status -h db1 --watch 5",
 	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT, &ctl_opt_watch, &ctl_opt_repeat},
@@ -206,9 +206,8 @@ const CtlCommand ctl_cmd_members = {
  * Programs get a number or null.  People could take an empty cell for no lag, so the table has a
  * text, which is padded to align like a number.
  */
-#define HA_MEMBERS \
-	MEMBERS_WITH_LAG(STANDBY_LAG("m.lag_bytes", "Lag (bytes)"), \
-					 "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
+#define LAG_BYTES STANDBY_LAG("m.lag_bytes", "Lag (bytes)")
+#define HA_MEMBERS MEMBERS_WITH_LAG(LAG_BYTES, "," STANDBY_LAG("m.replay_lag_bytes", "Replay lag (bytes)"))
 #define SIZE_TEXT(bytes, width) "format('%" #width "s', coalesce(pg_size_pretty(" bytes "), 'unknown'))"
 #define HA_TABLE \
 	MEMBERS_WITH_LAG(STANDBY_LAG(SIZE_TEXT("m.lag_bytes", 11), "Receive lag") "," \
@@ -284,7 +283,7 @@ const CtlCommand ctl_cmd_members = {
 /* In JSON one object: the members, and in HA mode what the table has above and below it. */
 static const View status_view = {
 	.table = HA_TABLE,
-	.tsv = HA_MEMBERS,
+	.tsv = MEMBERS_WITH_LAG(LAG_BYTES, ""),
 	.ha_json = "SELECT pg_catalog.json_build_object('members', " ROWS_AS_JSON(HA_MEMBERS) ","
 	" 'cluster', current_setting('pgraft.cluster_id'),"
 	" 'system_identifier', " SYSTEM_IDENTIFIER ","
