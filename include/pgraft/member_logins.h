@@ -51,10 +51,6 @@ extern PgraftLoginCause pgraft_ha_login_failure(const PgraftHaDocument *document
 extern const PgraftHaMember *pgraft_ha_find_locked_out(const PgraftHaDocument *document,
 													   const PgraftHaMember *server);
 
-/* Returns whether a member cannot log in to the server, but could stream from `other`, which may be NULL. */
-extern bool pgraft_ha_admits_fewer(const PgraftHaDocument *document, const PgraftHaMember *server,
-								   const PgraftHaMember *other);
-
 /* Returns whether the members log in to each other. */
 extern bool pgraft_ha_tests_logins(const PgraftHaDocument *document);
 
@@ -74,8 +70,10 @@ typedef struct PgraftFailedLogin
 	char		sqlstate[6];	/* of the server's refusal; "" = none */
 	bool		lacks_password; /* the server asks for one */
 	bool		is_for_rewind;	/* to a database, and not for streaming */
+	bool		lacks_address;	/* the host has no known IP address */
 	bool		is_connected;	/* the handshake of TCP is complete */
 	bool		is_answered;	/* the server has sent something */
+	bool		is_turned_away; /* that was an error, as after a failed fork */
 	bool		uses_tls;		/* or was about to */
 	bool		has_stalled;
 	bool		has_gap;		/* a packet has arrived, but no earlier one */

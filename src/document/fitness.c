@@ -11,11 +11,11 @@
  *
  *	its first check after the promotion		primary_is_unfit
  *	an automatic failover, and it has a defect that the old primary lacks	set
- *	an automatic failover, and a member cannot log in to it	set
  *	any other epoch, or no such defect		stays false
  *	then a switchover begins, or an epoch	cleared
  *
- * The epoch of a switchover never sets the flag, so no handover can cause another.
+ * The epoch of a switchover never sets the flag, so no handover can cause another.  Failed logins do not
+ * set it either: a member that is locked out cannot catch up, and one lost packet must not move the primary.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -166,9 +166,8 @@ pgraft_ha_judge_new_primary(PgraftHaDocument *document, const PgraftProblems *pr
 		PGRAFT_EPOCH_OF_CHECK(problems->values[PGRAFT_CODE_FITNESS_CHECKED]) != PGRAFT_EPOCH_OF_CHECK(check))
 		return;
 	document->primary_is_unfit = is_automatic_failover(pgraft_ha_current_entry(document)) &&
-		(pgraft_ha_admits_fewer(document, primary, NULL) ||
-		 find_extra_defect(document, problems, pgraft_ha_problems_of(document, document->old_primary)) !=
-		 PGRAFT_N_CODES);
+		find_extra_defect(document, problems, pgraft_ha_problems_of(document, document->old_primary)) !=
+		PGRAFT_N_CODES;
 }
 
 /* Returns whether the cluster has chosen a new primary without an operator. */
@@ -198,8 +197,7 @@ pgraft_ha_may_hand_over_to(const PgraftHaDocument *document, const PgraftHaMembe
 	 * better
 	 */
 	return member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && !pgraft_ha_is_unfit(document, member) &&
-		(pgraft_ha_admits_fewer(document, primary, member) ||
-		 find_extra_defect(document, &primary->problems, &member->problems) != PGRAFT_N_CODES);
+		find_extra_defect(document, &primary->problems, &member->problems) != PGRAFT_N_CODES;
 }
 
 /* Returns whether a major upgrade can still be rolled back. */

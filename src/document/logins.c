@@ -30,6 +30,8 @@ StaticAssertDecl(PGRAFT_HA_MAX_MEMBERS <= FIRST_SHIFT, "each member needs a bit"
 
 static bool cannot_stream(const PgraftHaDocument *document, const PgraftHaMember *client,
 						  const PgraftHaMember *server);
+static bool is_lossy(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b);
+static int	count_lossy(const PgraftHaDocument *document, const PgraftHaMember *member);
 static bool has_stream_to_lose(const PgraftHaDocument *document, const PgraftHaMember *member);
 
 uint64
@@ -78,12 +80,33 @@ pgraft_ha_login_failure(const PgraftHaDocument *document, const PgraftHaMember *
 									  (int) (server - document->members));
 }
 
-/* Returns whether a login has failed.  Only the sender of a lost packet is sure to notice it. */
+/* Returns whether the server is to blame for a failed login.  Of a lossy path, that is the worse end. */
 static bool
 cannot_stream(const PgraftHaDocument *document, const PgraftHaMember *client, const PgraftHaMember *server)
 {
-	return pgraft_ha_login_failure(document, client, server) != PGRAFT_LOGIN_WORKS ||
-		pgraft_ha_login_failure(document, server, client) == PGRAFT_LOGIN_PACKETS;
+	if (is_lossy(document, client, server))
+		return count_lossy(document, server) >= count_lossy(document, client);
+	return pgraft_ha_login_failure(document, client, server) != PGRAFT_LOGIN_WORKS;
+}
+
+/* Returns whether large packets between two members are lost.  Only their sender is sure to notice that. */
+static bool
+is_lossy(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
+{
+	return pgraft_ha_login_failure(document, a, b) == PGRAFT_LOGIN_PACKETS ||
+		pgraft_ha_login_failure(document, b, a) == PGRAFT_LOGIN_PACKETS;
+}
+
+/* Returns the number of a member's lossy paths. */
+static int
+count_lossy(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	int			n = 0;
+	int			i;
+
+	for (i = 0; i < document->n_members; i++)
+		n += is_lossy(document, member, &document->members[i]);
+	return n;
 }
 
 /* Returns whether a member serves or streams.  A failover ends all streams, so the last sync set counts. */
@@ -109,23 +132,6 @@ pgraft_ha_find_locked_out(const PgraftHaDocument *document, const PgraftHaMember
 			return client;
 	}
 	return NULL;
-}
-
-bool
-pgraft_ha_admits_fewer(const PgraftHaDocument *document, const PgraftHaMember *server,
-					   const PgraftHaMember *other)
-{
-	int			i;
-
-	for (i = 0; i < document->n_members; i++)
-	{
-		const PgraftHaMember *client = &document->members[i];
-
-		if (cannot_stream(document, client, server) &&
-			(other == NULL || (client != other && !cannot_stream(document, client, other))))
-			return true;
-	}
-	return false;
 }
 
 bool

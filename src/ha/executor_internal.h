@@ -53,6 +53,9 @@ extern uint32 pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time
 /* Takes the result of that probe, which is NULL if it was inconclusive. */
 extern void pgraft_ha_end_logins(const PgraftProbeResult *result, raft_time now);
 
+/* Forgets that replication has stopped, while this server is no primary or standby that could test it. */
+extern void pgraft_ha_pause_logins(const PgraftHaDocument *document);
+
 /* Returns whether a switchover still waits for a login. */
 extern bool pgraft_ha_awaits_logins(void);
 

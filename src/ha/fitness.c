@@ -105,7 +105,10 @@ pgraft_ha_watch_fitness(const PgraftHaDocument *document)
 	Subject    *next;
 
 	if (pgraft_ha_is_witness() || !may_probe(document))
+	{
+		pgraft_ha_pause_logins(document);
 		return LONG_MAX;
+	}
 	if (RecoveryInProgress() && !HotStandbyActive())
 	{
 		done_check = due_check = Max(own_due_check(document), due_check);

@@ -118,6 +118,8 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 	}
 	for (;;)
 	{
+		/* a name lookup for one login must not look like a stall of another */
+		raft_time	now = pgraft_monotonic_ms();
 		bool		is_waiting = false;
 
 		for (int i = 0; i < n; i++)
@@ -135,10 +137,9 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 		{
 			if (sockets[i].revents != 0)
 				advance(&attempts[i]);
-			else if (attempts[i].connection != NULL &&
-					 pgraft_monotonic_ms() >= attempts[i].moved_at + STALL_MS)
+			else if (attempts[i].connection != NULL && now >= attempts[i].moved_at + STALL_MS)
 				observe_stall(&attempts[i]);
-			if (attempts[i].connection != NULL && pgraft_monotonic_ms() >= deadline)
+			if (attempts[i].connection != NULL && now >= deadline)
 				end_login(&attempts[i], PGRAFT_LOGIN_UNKNOWN);
 		}
 	}
@@ -186,10 +187,13 @@ advance(Attempt *attempt)
 {
 	PgraftFailedLogin *seen = &attempt->seen;
 	PostgresPollingStatusType status;
-	int			readable = 0;
+	char		first;
 
-	(void) ioctl(PQsocket(attempt->connection), FIONREAD, &readable);
-	seen->is_answered |= readable > 0;
+	if (!seen->is_answered && recv(PQsocket(attempt->connection), &first, 1, MSG_PEEK | MSG_DONTWAIT) == 1)
+	{
+		seen->is_answered = true;
+		seen->is_turned_away = first == 'E';
+	}
 	seen->uses_tls = PQstatus(attempt->connection) == CONNECTION_SSL_STARTUP ||
 		PQsslInUse(attempt->connection);
 	status = PQconnectPoll(attempt->connection);
@@ -223,6 +227,7 @@ observe_refusal(Attempt *attempt)
 		strlcpy(sqlstate, code, SQLSTATE_LENGTH + 1);
 		cause = code + SQLSTATE_LENGTH + strspn(code + SQLSTATE_LENGTH, ": ");
 	}
+	attempt->seen.lacks_address = PQhostaddr(attempt->connection)[0] == '\0';
 	attempt->seen.lacks_password = PQconnectionNeedsPassword(attempt->connection);
 	pgraft_copy_ascii(attempt->result->message, cause, Min(strcspn(cause, "\n") + 1, sizeof(attempt->result->message)));
 	end_login(attempt, pgraft_login_cause(&attempt->seen, &role));

@@ -47,11 +47,12 @@ static void watch_replication(raft_time now);
 static bool has_stopped_with(const PgraftHaDocument *document, uint32 id);
 static uint64 hash_circumstances(const PgraftHaDocument *document, const PgraftHaMember *member);
 static void take_result(Server *server, const PgraftLoginResult *result, raft_time now);
-static bool may_lack_role(const PgraftHaMember *member);
+static bool may_lack_role(const PgraftHaDocument *document, const PgraftHaMember *member);
 static void publish_cut_off(const PgraftHaDocument *document);
 
 static Server servers[PGRAFT_HA_MAX_MEMBERS];
 static uint64 stamp = 0;
+static raft_time unanswered_since = 0;
 static raft_time stopped_since = 0; /* 0 = replication works */
 
 bool
@@ -122,7 +123,6 @@ find_server(uint32 id)
 static void
 watch_replication(raft_time now)
 {
-	static raft_time unanswered_since = 0;
 	raft_time	heard = pg_atomic_read_u64(&pgraft_ha_shared->primary_heard);
 	bool		is_unanswered = !RecoveryInProgress() ?
 		pg_atomic_read_u32(&pgraft_ha_shared->standbys_late) != 0 :
@@ -208,7 +208,8 @@ take_result(Server *server, const PgraftLoginResult *result, raft_time now)
 	PgraftLoginCause cause = result->cause;
 
 	if (member == NULL || member->fault == PGRAFT_HA_CAUSE_NO_SESSIONS ||
-		((cause == PGRAFT_LOGIN_RULE || cause == PGRAFT_LOGIN_PASSWORD) && may_lack_role(member)))
+		((cause == PGRAFT_LOGIN_RULE || cause == PGRAFT_LOGIN_PASSWORD) &&
+		 may_lack_role(&pgraft_ha_turn.document, member)))
 		cause = PGRAFT_LOGIN_UNKNOWN;
 	pgraft_login_end(&server->plan, cause, result->has_stalled, now);
 	if (server->plan.is_suspect || cause == PGRAFT_LOGIN_WORKS || cause == PGRAFT_LOGIN_UNKNOWN)
@@ -221,15 +222,17 @@ take_result(Server *server, const PgraftLoginResult *result, raft_time now)
 	pgraft_ha_publish();
 }
 
-/* Returns whether a standby may not have replayed the role, or its password.  It would before a promotion. */
+/* Returns whether a standby may be behind this member, and so lack its role or its newest password. */
 static bool
-may_lack_role(const PgraftHaMember *member)
+may_lack_role(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
+	const PgraftHaMember *me = pgraft_ha_known_member(document, (uint32) pgraft_node_id);
 	const bool *has = member->problems.has;
 
 	return has[PGRAFT_CODE_PAUSED] || has[PGRAFT_CODE_DELAYED] || has[PGRAFT_CODE_REPLAY_STALLED] ||
 		has[PGRAFT_CODE_REPLAY_TIME] || has[PGRAFT_CODE_RECEIVE_LAG] ||
-		member->state == PGRAFT_HA_MEMBER_REWIND || member->state == PGRAFT_HA_MEMBER_RECLONE;
+		(member->state != PGRAFT_HA_MEMBER_STREAMING && member->id != document->primary &&
+		 (me == NULL || me->state == PGRAFT_HA_MEMBER_STREAMING));
 }
 
 /* Tells the failover policy of a member to which replication has stopped, if a login has failed since. */
@@ -248,6 +251,13 @@ publish_cut_off(const PgraftHaDocument *document)
 	local->cut_off_from = id;
 	local->cut_off_since = stopped_since;
 	pgraft_ha_publish();
+}
+
+void
+pgraft_ha_pause_logins(const PgraftHaDocument *document)
+{
+	unanswered_since = stopped_since = 0;
+	publish_cut_off(document);
 }
 
 bool

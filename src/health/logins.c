@@ -45,9 +45,9 @@ static const Explanation explanations[] = {
 	[PGRAFT_LOGIN_OTHER] = {AT_CLIENT, "cannot log in to $1 for replication",
 	"The server log of $N has the error.  Check its \"primary_conninfo\"." CHECK_AGAIN},
 	[PGRAFT_LOGIN_RULE] = {AT_SERVER, "refuses the replication logins of $1, because of its \"pg_hba.conf\""},
-	[PGRAFT_LOGIN_TLS] = {AT_SERVER, "is not reached by $1, because TLS fails: \"ssl\" is off, or a certificate is not accepted",
-		"The server log of the other member has the error.  Correct \"ssl\" or the certificate files, and run "
-	"\"SELECT pg_reload_conf()\" on $N."},
+	[PGRAFT_LOGIN_TLS] = {AT_EITHER, "has no working TLS with $1: \"ssl\" is off, or a certificate is not accepted",
+		"The server log of the member that connects has the error.  Correct \"ssl\", the certificate files, or those that "
+	"\"primary_conninfo\" names, and run \"SELECT pg_reload_conf()\" on $N."},
 	[PGRAFT_LOGIN_PORT] = {AT_SERVER, "does not answer $1 on its PostgreSQL port",
 	"Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of $N." CHECK_AGAIN},
 	[PGRAFT_LOGIN_PACKETS] = {AT_EITHER, "loses large packets on the network path to $1, so replication would stop",
@@ -80,7 +80,7 @@ pgraft_explain_failed_logins(HealthContext *context)
 			explain_cause(context, cause);
 }
 
-/* Adds the findings of one cause.  A network path counts for the end that has the most broken ones. */
+/* Adds the findings of one cause.  A path or its TLS counts for the end that has the most broken ones. */
 static void
 explain_cause(HealthContext *context, PgraftLoginCause cause)
 {
@@ -143,8 +143,8 @@ explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 other
 			continue;
 		appendStringInfo(&names, "%s%s", names.len == 0 ? "" : others >> i == 1 ? " and " : ", ",
 						 pgraft_member_name(other));
-		is_own |= explanation->side == AT_SERVER ? other == context->self && id == own->member :
-			id == context->self && other == own->member;
+		is_own |= (explanation->side != AT_CLIENT && other == context->self && id == own->member) ||
+			(explanation->side != AT_SERVER && id == context->self && other == own->member);
 	}
 	finding->detail = pgraft_health_expand(explanation->detail, id, (const char *const[3]) {names.data});
 	if (is_own && own->cause == cause && own->message[0] != '\0')

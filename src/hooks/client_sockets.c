@@ -37,19 +37,19 @@
 #include "pgraft/processes.h"
 #include "pgraft/thread.h"
 
-typedef struct ClientSocket
+typedef struct SessionSocket
 {
 	pg_atomic_uint32 pid;		/* of the last session that has filled it in */
 	int			fd;
 	sem_t		must_close;		/* wakes that session's thread */
-} ClientSocket;
+} SessionSocket;
 
 static bool may_copy_descriptors(void);
 static void publish_socket(Port *port, int status);
 static void *close_on_request(void *arg);
 
 static ClientAuthentication_hook_type previous_authentication = NULL;
-static ClientSocket *sockets = NULL;	/* MaxBackends */
+static SessionSocket *sockets = NULL;	/* MaxBackends */
 static bool needs_threads = false;
 static int	own_socket = -1;
 
@@ -69,7 +69,7 @@ pgraft_ha_install_client_sockets(void)
 Size
 pgraft_ha_client_sockets_size(void)
 {
-	return MAXALIGN(mul_size(MaxBackends, sizeof(ClientSocket)));
+	return MAXALIGN(mul_size(MaxBackends, sizeof(SessionSocket)));
 }
 
 void

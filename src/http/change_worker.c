@@ -237,7 +237,7 @@ set_error_result(const ErrorData *error)
 	int			status;
 
 	if (error->constraint_name != NULL && strcmp(error->constraint_name, PGRAFT_REMEDY_CURE_OR_FORCE) == 0)
-		hint = "The row \"fitness\" of pgraft_health has the cure.  To insist, add \"allow_unfit\": true.";
+		hint = "pgraft_health has the cure.  To insist, add \"allow_unfit\": true.";
 	switch (error->sqlerrcode)
 	{
 		case ERRCODE_INVALID_PARAMETER_VALUE:

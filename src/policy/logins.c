@@ -41,8 +41,10 @@ pgraft_login_cause(const PgraftFailedLogin *login, const PgraftLoginRole *role)
 		return PGRAFT_LOGIN_PASSWORD;
 	if (login->sqlstate[0] != '\0')
 		return cause_of_refusal(login, role);
+	if (login->is_turned_away)
+		return PGRAFT_LOGIN_UNKNOWN;
 	if (!login->is_answered)
-		return PGRAFT_LOGIN_PORT;
+		return login->lacks_address ? PGRAFT_LOGIN_OTHER : PGRAFT_LOGIN_PORT;
 	return login->uses_tls ? PGRAFT_LOGIN_TLS : PGRAFT_LOGIN_OTHER;
 }
 

@@ -549,8 +549,10 @@ refuse_unfit_target(const PgraftHaDocument *document, uint32 target, bool is_che
 	if (member == NULL || allow_unfit)
 		return;
 	foreach(cell, pgraft_read_problems(member->id, &member->problems))
+	{
 		if (((PgraftFinding *) lfirst(cell))->rule->code == pgraft_ha_find_defect(document, member))
-		cause = lfirst(cell);
+			cause = lfirst(cell);
+	}
 	if (cause == NULL)
 		cause = pgraft_explain_locked_out(document, member);
 	ereport(ERROR,
@@ -559,7 +561,7 @@ refuse_unfit_target(const PgraftHaDocument *document, uint32 target, bool is_che
 			 errmsg("no standby is fit to be the primary"),
 			 errdetail("%s  Member %u is still the primary.", pgraft_finding_text(cause), document->primary),
 			 pgraft_errremedy(PGRAFT_REMEDY_CURE_OR_FORCE),
-			 errhint("The row \"fitness\" of pgraft_health has the cure.  To insist, run \"SET pgraft.allow_unfit = on\", and repeat the call in that session.")));
+			 errhint("%s  To insist, run \"SET pgraft.allow_unfit = on\", and repeat the call in that session.", cause->hint)));
 }
 
 /* Warns if the target has read a damaged page.  Without a target, warns of each such candidate. */

@@ -27,6 +27,10 @@ change(q{CREATE ROLE app; SELECT pgraft_kv_put('app/changed', 'old'), pgraft_kv_
 	pgraft_kv_put('app/leased', 'old'), pgraft_kv_grant('old/', 'app', 'read')});
 like(back_up(1), qr/^0 /, 'the only backup');
 
+# pgBackRest records the end of a backup in whole seconds
+my $ended = int(time());
+$cluster->wait_until('a target is later than the backup', sub { time() >= $ended + 1 });
+
 # No row changes from here on.
 change(q{SELECT pgraft_kv_put('app/changed', 'new'), pgraft_kv_delete('app/deleted'), pgraft_lock('app/lock', 'me', '1h'),
 	pgraft_kv_write(jsonb_build_object('key', 'app/leased', 'value', 'new', 'lease', pgraft_lease('1h')))});

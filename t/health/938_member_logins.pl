@@ -69,7 +69,7 @@ my @faults = (
 		break => sub { change_role("$AS_PGRAFTCTL ALTER ROLE pgraft_node3 NOREPLICATION") }
 	},
 	{
-		name => 'a certificate', cause => qr/node2 is not reached by node\d.*TLS fails/, found => 1,
+		name => 'a certificate', cause => qr/node2 has no working TLS with node\d.*certificate/, found => 1,
 		break => \&use_foreign_certificate,
 		repair => sub { $cluster->query(2, "ALTER SYSTEM RESET $_") for qw(ssl_cert_file ssl_key_file) }
 	},

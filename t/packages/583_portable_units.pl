@@ -17,7 +17,7 @@ my $source = $ENV{PGRAFT_SOURCE};
 # OOMPolicy=, and behaves as with "continue".
 my %is_known = map { $_ => 1 } qw(
   After Description Documentation DynamicUser Environment EnvironmentFile ExecReload ExecStart ExecStartPre
-  KillMode OOMPolicy=continue OOMScoreAdjust PartOf ReloadPropagatedFrom RequiresMountsFor Restart RestartSec
+  KillMode LimitNOFILE OOMPolicy=continue OOMScoreAdjust PartOf ReloadPropagatedFrom RequiresMountsFor Restart RestartSec
   RuntimeDirectory RuntimeDirectoryMode StateDirectory StateDirectoryMode TimeoutSec Type=notify User WantedBy Wants
   %I %S %t);
 

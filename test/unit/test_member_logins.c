@@ -40,6 +40,8 @@ test_causes(void)
 		{{.sqlstate = "22023"}, {0}, PGRAFT_LOGIN_OTHER, "an option is invalid"},
 		{{.sqlstate = "3D000", .is_for_rewind = true}, {0}, PGRAFT_LOGIN_WORKS, "a database is missing"},
 		{{.is_answered = false}, {0}, PGRAFT_LOGIN_PORT, "the connection is refused"},
+		{{.lacks_address = true}, {0}, PGRAFT_LOGIN_OTHER, "the name is unknown"},
+		{{.is_answered = true, .is_turned_away = true, .uses_tls = true}, {0}, PGRAFT_LOGIN_UNKNOWN, "the server cannot fork"},
 		{{.is_answered = true, .uses_tls = true}, {0}, PGRAFT_LOGIN_TLS, "a certificate is refused"},
 		{{.is_answered = true}, {0}, PGRAFT_LOGIN_OTHER, "another program answers"},
 		{{.has_stalled = true}, {0}, PGRAFT_LOGIN_PORT, "the handshake is dropped"},

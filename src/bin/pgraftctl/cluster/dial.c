@@ -245,11 +245,13 @@ skip_silent_address(Login *login)
 {
 	PGconn	   *connection = login->connection;
 	const char *address = PQhostaddr(connection);
+	struct pollfd own = {PQsocket(connection), POLLOUT, 0};
 	char		working[PGRAFT_NUMERIC_ADDRESS_SIZE];
 
+	/* a slow address may have answered during the search */
 	if (!has_fixed_address(connection) &&
 		pgraft_find_address(PQhost(connection), (unsigned int) ctl_number_of(PQport(connection)), working) &&
-		strcmp(working, address) != 0)
+		strcmp(working, address) != 0 && poll(&own, 1, 0) == 0)
 	{
 		(void) shutdown(PQsocket(connection), SHUT_RDWR);
 		record_answer(login->server);
