@@ -47,6 +47,7 @@
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
 #define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (89 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_LARGE_MESSAGE_BYTES 9200 /* more than a jumbo frame */
 
 typedef struct PgraftHealthMessagePort
 {
@@ -263,6 +264,8 @@ typedef struct PgraftPolicyActions
 	 */
 	bool		alarmed;
 	bool		sends_health_message;	/* to every other member */
+	bool		pads_health_message;	/* with zeros, to
+										 * PGRAFT_LARGE_MESSAGE_BYTES */
 	PgraftHealthMessage health_message;
 } PgraftPolicyActions;
 

@@ -43,6 +43,7 @@
 
 #define POLL_MS 100
 #define STALL_MS 3000			/* without progress */
+#define FILLER_MS 1500			/* for the acknowledgement of a filler */
 #define ALL_MS 7000				/* a switchover waits longer */
 #define SQLSTATE_LENGTH 5
 
@@ -55,6 +56,7 @@ typedef struct Attempt
 	raft_time	moved_at;
 	short		awaits;			/* events of poll() */
 	bool		is_complete;
+	bool		is_spoiled;		/* by a filler */
 } Attempt;
 
 static void begin_login(Attempt *attempt, bool is_for_rewind);
@@ -62,6 +64,7 @@ static void take_notice(void *arg, const PGresult *notice);
 static void advance(Attempt *attempt);
 static void observe_refusal(Attempt *attempt);
 static void observe_stall(Attempt *attempt);
+static void send_filler(Attempt *attempt);
 static void end_login(Attempt *attempt, PgraftLoginCause cause);
 
 static PgraftLoginRole role;
@@ -135,7 +138,9 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 			proc_exit(1);
 		for (int i = 0; i < n; i++)
 		{
-			if (sockets[i].revents != 0)
+			if (sockets[i].revents != 0 && attempts[i].is_spoiled)
+				end_login(&attempts[i], PGRAFT_LOGIN_UNKNOWN);
+			else if (sockets[i].revents != 0)
 				advance(&attempts[i]);
 			else if (attempts[i].connection != NULL && now >= attempts[i].moved_at + STALL_MS)
 				observe_stall(&attempts[i]);
@@ -260,10 +265,25 @@ observe_stall(Attempt *attempt)
 	seen.has_gap = tcp.tcpi_sacked > 0 || (memory[SK_MEMINFO_RMEM_ALLOC] > 0 && readable == 0);
 	seen.unacknowledged = (uint32) unacknowledged;
 	cause = pgraft_login_cause(&seen, &role);
-	if (cause == PGRAFT_LOGIN_UNKNOWN)
-		return;
-	attempt->result->has_stalled = true;
-	end_login(attempt, cause);
+	attempt->result->has_stalled = cause != PGRAFT_LOGIN_UNKNOWN;
+	if (cause != PGRAFT_LOGIN_UNKNOWN || attempt->is_spoiled)
+		end_login(attempt, cause);
+	else if (seen.is_answered && PQstatus(attempt->connection) == CONNECTION_SSL_STARTUP)
+		send_filler(attempt);
+}
+
+/*
+ * Gives up a stalled TLS handshake, and sends a large packet instead.  A lost certificate that had one packet
+ * leaves no gap, but only a lossy path leaves the filler unacknowledged.
+ */
+static void
+send_filler(Attempt *attempt)
+{
+	static const char filler[PGRAFT_LOGIN_PADDING] = {0};
+
+	(void) send(PQsocket(attempt->connection), filler, sizeof(filler), MSG_DONTWAIT | MSG_NOSIGNAL);
+	attempt->is_spoiled = true;
+	attempt->moved_at = pgraft_monotonic_ms() + FILLER_MS - STALL_MS;
 }
 
 /* Records the result and disconnects, or continues with the second login. */

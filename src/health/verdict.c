@@ -56,7 +56,8 @@ judge_without_majority(HealthContext *context)
 	const char *self = pgraft_member_name(context->self);
 
 	if (context->majority == PGRAFT_MAJORITY_AWAITED)
-		conclude(context, PGRAFT_WRITES_UNKNOWN, psprintf("%s has just started", self));
+		conclude(context, context->status.num_voters == 0 || others_may_have_majority(context) ?
+				 PGRAFT_WRITES_UNKNOWN : PGRAFT_WRITES_NO, psprintf("%s has just started", self));
 	else if (context->status.worker_state != PGRAFT_WORKER_RUNNING || context->status.num_voters == 0 ||
 			 worst_of(context, "worker") != NULL)
 		conclude(context, PGRAFT_WRITES_UNKNOWN, psprintf("%s does not take part in the cluster", self));

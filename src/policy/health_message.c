@@ -67,6 +67,7 @@ pgraft_policy_send_health_message(Step *step)
 		!pgraft_policy_is_due(step, policy->sent_at + HEALTH_MESSAGE_MS))
 		return;
 	out->sends_health_message = true;
+	out->pads_health_message = pgraft_policy_tests_large_packets(step);
 	policy->sent = out->health_message;
 	policy->sent_at = step->now;
 	(void) pgraft_policy_is_due(step, step->now + HEALTH_MESSAGE_MS);

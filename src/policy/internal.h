@@ -133,6 +133,9 @@ extern bool pgraft_policy_move_votes(Step *step);
 /* Sets out->may_commit_alone. */
 extern void pgraft_policy_count_standbys(Step *step);
 
+/* Returns whether this primary must show that its large packets arrive, before it commits alone. */
+extern bool pgraft_policy_tests_large_packets(const Step *step);
+
 /* Like pgraft_ha_is_regular_standby(), but a learner or a removed member is none. */
 extern bool pgraft_policy_is_regular_standby(const Step *step, const PgraftHaMember *member);
 

@@ -9,6 +9,10 @@
  * Only the configuration counts, and never a member's state.  Otherwise the failure that takes the last
  * standby away would also lift the rule.  sync_set.c applies the result.
  *
+ * A primary that may commit alone must not do so because its own large packets are lost: no member could
+ * replace it afterwards.  So while its standbys are late, it pads its health messages.  If those do not arrive,
+ * nothing behind them does.  It is then silent, and is replaced while the standby still has all commits.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -30,6 +34,15 @@ pgraft_policy_count_standbys(Step *step)
 	for (i = 0; i < document->n_members; i++)
 		standbys += pgraft_policy_is_regular_standby(step, &document->members[i]);
 	step->out->may_commit_alone = step->in->server.commit_alone || standbys < 2;
+}
+
+/* A primary without a confirmed commit may have replaced one for that reason, and is the last resort. */
+bool
+pgraft_policy_tests_large_packets(const Step *step)
+{
+	return step->out->may_commit_alone && step->in->server.standbys_late &&
+		step->in->server.acknowledged_lsn != 0 && step->document->mode == PGRAFT_HA_QUORUM &&
+		!step->document->paused && pgraft_policy_is_majority(step, CONNECTED_WITHOUT_SELF);
 }
 
 /* A member that joins, or whose site has just got the primary, is a learner only until it gets its vote. */

@@ -36,7 +36,7 @@ static bool propose(PgraftNode *node, const struct raft_status *status);
 static void log_command(PgraftNode *node, const PgraftHaCommand *command);
 static bool transfer(PgraftNode *node);
 static void move_votes(PgraftNode *node);
-static void send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message);
+static void send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message, bool pads);
 static bool may_resume_as_primary(void);
 
 static PgraftPolicy policy;
@@ -83,7 +83,7 @@ pgraft_ha_step(PgraftNode *node)
 	pgraft_prober_hurry(actions.alarmed);
 	if (actions.sends_health_message)
 	{
-		send_health_message(node, &actions.health_message);
+		send_health_message(node, &actions.health_message, actions.pads_health_message);
 		if (pgraft_ha_shared != NULL)
 			pgraft_request_keepalive();
 	}
@@ -211,7 +211,7 @@ pgraft_ha_give_up_lease(PgraftNode *node)
 	input.loaded = input.loaded && pgraft_ha_is_caught_up();
 	if (!pgraft_policy_last_message(&input, &health_message))
 		return;
-	send_health_message(node, &health_message);
+	send_health_message(node, &health_message, false);
 	pgraft_net_flush(node->net);
 }
 
@@ -371,11 +371,11 @@ move_votes(PgraftNode *node)
 						primary->site)));
 }
 
-/* Sends the message to all connected members. */
+/* Sends the message to all connected members.  Zeros after it mean the same as its end. */
 static void
-send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message)
+send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message, bool pads)
 {
-	unsigned char bytes[PGRAFT_HEALTH_MESSAGE_MAX_BYTES];
+	unsigned char bytes[PGRAFT_LARGE_MESSAGE_BYTES] = {0};
 	size_t		length = pgraft_health_message_encode(health_message, bytes);
 	int			i;
 
@@ -384,7 +384,7 @@ send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message)
 		if (input.peers[i].up)
 			(void) pgraft_send_request(node, input.peers[i].id, PGRAFT_REQUEST_HEALTH_MESSAGE,
 									   PGRAFT_NO_QUESTION,
-									   bytes, length);
+									   bytes, pads ? sizeof(bytes) : length);
 	}
 }
 

@@ -200,7 +200,7 @@ sub lose_large_packets_of_primary
 	is($cluster->query(2, "SELECT count(*) FROM pgraft_health_findings() WHERE code = 'port_unreachable'"), 0,
 		'it is not unreachable while its standbys stream');
 	drop($_, '--sport', $port, @LARGE, PgraftNamespaces::sent_by(2)) for 1, 3;
-	isnt(($cluster->try_query(2, "SELECT pg_logical_emit_message(true, '', repeat('x', 20000))"))[0], 0, 'a large commit is not acknowledged');
+	ok(!($cluster->try_query(2, "SELECT pg_logical_emit_message(true, '', repeat('x', 20000))"))[0], 'a large commit is not acknowledged');
 	my $new = $cluster->wait_primary(not => 2);
 
 	is($cluster->query($new, 'SELECT cause FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 'unreachable',

@@ -179,7 +179,7 @@ sub smallest_counts
 
 	$cluster->node($small)->stop;
 	$cluster->node($large)->restart;
-	$cluster->eventually_is($large, "SELECT detail ~ 'member $small lacks the memory' FROM pgraft_health WHERE check_name = 'key-value store'", 't',
+	$cluster->eventually_is($large, "SELECT detail ~ 'node$small lacks the memory' FROM pgraft_health WHERE check_name = 'key-value store'", 't',
 		'the smallest member still counts while it is away and the others restart');
 	$cluster->start_node($small);
 	$cluster->wait_converged;

@@ -240,6 +240,37 @@ begin_starved(void)
 	input.server.standbys_late = true;
 }
 
+/* Returns whether the primary pads a health message within a second. */
+static bool
+pads_messages(void)
+{
+	bool		pads = false;
+
+	for (int waited = 0; waited < 1000; waited += STEP_MS)
+	{
+		step();
+		pads = pads || actions.pads_health_message;
+	}
+	return pads;
+}
+
+static void
+test_large_packets(void)
+{
+	begin_starved();
+	ok(!pads_messages(), "a primary that keeps its standbys sends no large messages");
+	input.server.commit_alone = true;
+	ok(pads_messages(), "one that is about to commit alone does");
+	input.server.acknowledged_lsn = 0;
+	ok(!pads_messages(), "not before its first commit");
+	input.server.acknowledged_lsn = 1000;
+	document.paused = true;
+	ok(!pads_messages(), "nor during a pause");
+	document.paused = false;
+	input.peers[1].up = false;
+	ok(!pads_messages(), "nor if the others could not replace it");
+}
+
 static void
 test_starved_standbys(void)
 {
@@ -310,6 +341,7 @@ main(void)
 	test_who_counts();
 	test_sync_set();
 	test_starved_standbys();
+	test_large_packets();
 	test_unreachable_primary();
 	cluster_destroy(cluster);
 	return tap_done();

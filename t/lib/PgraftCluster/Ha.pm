@@ -103,9 +103,9 @@ sub add_witness
 	my ($self, $id) = @_;
 	my $witness = $self->make_node($id);
 
+	$self->start_node($id);
 	delete $self->{nodes}{$id};
-	$witness->start;
-	$self->query(1, "SELECT pgraft_add_node($id, '127.0.0.1', $self->{ports}{$id}, role => 'witness')");
+	$self->query(1, "SELECT pgraft_add_node($id, '@{[ $self->address($id) ]}', $self->{ports}{$id}, role => 'witness')");
 	$self->wait_until('the witness is a member',
 		sub { ($self->ask(1, "SELECT count(*) FROM pgraft_get_nodes() WHERE node_id = $id AND role = 'witness'") // 0) == 1 });
 	return $witness;
