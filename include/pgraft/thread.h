@@ -16,6 +16,9 @@
 /* Starts a thread with all signals blocked.  Returns 0 or an error number. */
 extern int	pgraft_thread_start(pthread_t *thread, void *(*start) (void *), void *arg);
 
+/* Does the same with a small stack.  The default of 8 MB counts in full where memory is not overcommitted. */
+extern int	pgraft_thread_start_small(pthread_t *thread, void *(*start) (void *), void *arg);
+
 /* Initializes a condition variable that uses the monotonic clock.  Returns false on failure. */
 extern bool pgraft_condition_init(pthread_cond_t *condition);
 

@@ -125,14 +125,15 @@ publish_socket(Port *port, int status)
 {
 	int			number = pgraft_own_process();
 	pthread_t	thread;
-	int			failure;
+	int			failure = 0;
 
 	if (status == STATUS_OK && sockets != NULL && number < MaxBackends)
 	{
 		sockets[number].fd = own_socket = port->sock;
 		(void) sem_init(&sockets[number].must_close, 1, 0);
-		if (needs_threads &&
-			(failure = pgraft_thread_start(&thread, close_on_request, &sockets[number].must_close)) != 0)
+		if (needs_threads)
+			failure = pgraft_thread_start_small(&thread, close_on_request, &sockets[number].must_close);
+		if (failure != 0)
 			ereport(LOG,
 					(errmsg("could not create a thread for this session: %s", strerror(failure)),
 					 errdetail("If the disk hangs, its client stays connected.")));

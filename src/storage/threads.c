@@ -17,8 +17,36 @@
 
 #include "threads.h"
 
+/* It also holds the thread-local variables of all libraries, and some processors need 128 kB at least. */
+#define SMALL_STACK_BYTES (256 * 1024)
+
+static int	start_thread(pthread_t *thread, const pthread_attr_t *attributes, void *(*start) (void *),
+						 void *arg);
+
 int
 pgraft_thread_start(pthread_t *thread, void *(*start) (void *), void *arg)
+{
+	return start_thread(thread, NULL, start, arg);
+}
+
+int
+pgraft_thread_start_small(pthread_t *thread, void *(*start) (void *), void *arg)
+{
+	pthread_attr_t attributes;
+	int			result = pthread_attr_init(&attributes);
+
+	if (result != 0)
+		return result;
+	(void) pthread_attr_setstacksize(&attributes, SMALL_STACK_BYTES);
+	result = start_thread(thread, &attributes, start, arg);
+	pthread_attr_destroy(&attributes);
+
+	/* the thread-local variables did not fit */
+	return result == EINVAL ? start_thread(thread, NULL, start, arg) : result;
+}
+
+static int
+start_thread(pthread_t *thread, const pthread_attr_t *attributes, void *(*start) (void *), void *arg)
 {
 	sigset_t	all;
 	sigset_t	before;
@@ -30,7 +58,7 @@ pgraft_thread_start(pthread_t *thread, void *(*start) (void *), void *arg)
 	 */
 	sigfillset(&all);
 	pthread_sigmask(SIG_SETMASK, &all, &before);
-	result = pthread_create(thread, NULL, start, arg);
+	result = pthread_create(thread, attributes, start, arg);
 	pthread_sigmask(SIG_SETMASK, &before, NULL);
 	return result;
 }

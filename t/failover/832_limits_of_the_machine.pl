@@ -53,6 +53,9 @@ is($cluster->query($primary, 'SELECT cause FROM pgraft_history ORDER BY epoch DE
 	'a primary is replaced for a quota that only its writes show');
 $cluster->disk(1, no_space => 0);
 
+my %private = map { $_ => $cluster->query($_, q{SELECT substring(pg_read_file('/proc/self/status') FROM 'VmData:\s*(\d+)')}) } 2, 3;
+cmp_ok($private{3} - $private{2}, '<', 4096, "a session's thread adds less than 4 MB of committed memory");
+
 hang(2, 'a socket with a high number is closed');
 hang(3, 'a socket is closed under a seccomp filter');
 is(scalar(() = slurp($cluster->node(3)->logfile) =~ /refuses pidfd_getfd/g), 1, 'the log says once that the call is refused');
