@@ -13,6 +13,7 @@
  *	a new proxy, or logins.c has a login due			the logins
  *	replay has changed the catalogs					the list, or that database
  *	it has a defect, or its probe was inconclusive	that subject, after some seconds
+ *	its defects have not changed for long			that subject, less often: down to twice a minute
  *	nothing											the next subject, twice a minute
  *
  * The primary leaves out databases that nobody has used, except in a check or while a standby has a defect.
@@ -52,6 +53,7 @@
 #define CHANGES_MS 2000
 #define RECHECK_MS 3000
 #define RECHECK_MS_PER_SUBJECT 100
+#define RECHECKS_PER_AGE 4		/* a defect waits for this part of its age */
 #define ROTATION_MS 30000
 #define PROBE_TIMEOUT_MS 20000
 #define SLOT_WAIT_MS 1000		/* then a switchover continues without a check */
@@ -64,6 +66,7 @@ typedef struct Subject
 	bool		is_due;
 	bool		is_suspect;		/* one probe has found a new defect */
 	raft_time	recheck_at;		/* 0 = no recheck is planned */
+	raft_time	changed_at;		/* when its defects last changed */
 	PgraftDefects *defects;		/* one of each kind; NULL = it has none */
 	uint64		file_profile;
 } Subject;
@@ -366,11 +369,18 @@ static void
 take_result(const PgraftProbeResult *result, raft_time now)
 {
 	bool		has_defects = false;
+	raft_time	backoff;
 
 	for (int kind = 0; result != NULL && kind < PGRAFT_DEFECT_KINDS; kind++)
+	{
 		has_defects |= result->defects[kind].set != 0;
+		if (probed->defects == NULL || probed->defects[kind].set != result->defects[kind].set)
+			probed->changed_at = now;
+	}
+	backoff = has_defects ? Min((now - probed->changed_at) / RECHECKS_PER_AGE, ROTATION_MS) : 0;
 	if (result == NULL || has_defects)
-		probed->recheck_at = now + RECHECK_MS + (raft_time) list_length(subjects) * RECHECK_MS_PER_SUBJECT;
+		probed->recheck_at = now + Max(RECHECK_MS, backoff) +
+			(raft_time) list_length(subjects) * RECHECK_MS_PER_SUBJECT;
 
 	/* the database may have been dropped */
 	if (probed->recheck_at != 0 && OidIsValid(probed->database))
