@@ -7,6 +7,10 @@
  * databases until the options or the files change.  A failure is also tried again after a reload, after a
  * change of another dictionary, and after some minutes, because its cause can be elsewhere.
  *
+ * A load can crash the server, and the next probe must not repeat that.  So a marker exists in the data
+ * directory during each load, with the postmaster's start time.  One that is left counts as a defect.  If
+ * another postmaster has left it, the whole server may have been killed, so there is a second attempt.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -16,7 +20,9 @@
  */
 #include "postgres.h"
 
+#include <fcntl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "access/genam.h"
 #include "access/htup_details.h"
@@ -28,6 +34,9 @@
 #include "common/hashfn.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
+#include "postmaster/interrupt.h"
+#include "storage/fd.h"
+#include "storage/ipc.h"
 #include "utils/builtins.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
@@ -40,6 +49,7 @@
 #include "pgraft/shmem.h"
 
 #define RETRY_MS 600000
+#define MARKER "pgsql_tmp.dictionary_"	/* base backups skip such names */
 
 typedef struct Dictionary
 {
@@ -54,7 +64,13 @@ static List *list_dictionaries(void);
 static void find_files(Dictionary *dictionary);
 static bool recall(uint64 key, PgraftDictionaryLoad *load);
 static PgraftDictionaryLoad load_and_remember(Dictionary *dictionary, uint64 failure_key);
+static bool begin_load(uint64 stamp);
+static void end_load(int code, Datum arg);
+static void quit_load(SIGNAL_ARGS);
 static void initialize(void *dictionary);
+
+static char marker[sizeof(MARKER) + 16];
+static volatile sig_atomic_t is_loading = false;
 
 /* The options that name a file in the templates of PostgreSQL and its contrib modules. */
 static const struct
@@ -176,20 +192,29 @@ recall(uint64 key, PgraftDictionaryLoad *load)
 /*
  * Loads a dictionary, and returns the outcome.  A missing library has its own check.  initdb creates
  * dictionaries for all languages, whatever the encoding, so of those only a file that is missing counts.
+ * A thesaurus may find its subdictionary through the search_path of the roles that use it.
  */
 static PgraftDictionaryLoad
 load_and_remember(Dictionary *dictionary, uint64 failure_key)
 {
 	PgraftFitnessShared *shared = &pgraft_ha_shared->fitness;
 	PgraftDictionaryLoad load = {.key = dictionary->stamp};
-	const ErrorData *error = pgraft_attempt(initialize, dictionary);
+	const ErrorData *error;
 	ListCell   *cell;
 
+	if (!begin_load(dictionary->stamp))
+	{
+		snprintf(load.error, sizeof(load.error),
+				 "loading it has crashed the server; to try again, remove \"%s\" from the data directory", marker);
+		return load;
+	}
+	error = pgraft_attempt(initialize, dictionary);
+	end_load(0, (Datum) 0);
 	foreach(cell, dictionary->files)
 		load.contents = hash_combine(load.contents, pgraft_hash_file(lfirst(cell)));
 	if (error != NULL && error->sqlerrcode == ERRCODE_UNDEFINED_FILE)
 		return load;
-	if (error != NULL &&
+	if (error != NULL && error->sqlerrcode != ERRCODE_UNDEFINED_OBJECT &&
 		(dictionary->row.oid >= FirstNormalObjectId || error->sqlerrcode == ERRCODE_CONFIG_FILE_ERROR))
 	{
 		load.key = failure_key;
@@ -200,6 +225,54 @@ load_and_remember(Dictionary *dictionary, uint64 failure_key)
 	shared->loads[shared->n_loads++ % lengthof(shared->loads)] = load;
 	SpinLockRelease(&shared->lock);
 	return load;
+}
+
+/* Records the attempt in the dictionary's marker.  Returns false instead if an earlier one has crashed. */
+static bool
+begin_load(uint64 stamp)
+{
+	static bool has_handlers = false;
+	TimestampTz starts[2];
+	ssize_t		length;
+	int			fd;
+
+	if (!has_handlers)
+	{
+		on_proc_exit(end_load, (Datum) 0);
+		pqsignal(SIGQUIT, quit_load);
+		has_handlers = true;
+	}
+	snprintf(marker, sizeof(marker), MARKER "%016llx", (unsigned long long) stamp);
+	fd = OpenTransientFile(marker, O_RDWR | O_CREAT | O_APPEND);
+	length = fd >= 0 ? read(fd, starts, sizeof(starts)) : -1;
+	is_loading = length != sizeof(starts) && (length != sizeof(starts[0]) || starts[0] != PgStartTime);
+
+	/* with this code the probe is inconclusive */
+	if (is_loading && (length < 0 || write(fd, &PgStartTime, sizeof(PgStartTime)) != sizeof(PgStartTime)))
+		ereport(ERROR,
+				(errcode(ERRCODE_INSUFFICIENT_RESOURCES),
+				 errmsg("could not write file \"%s\": %m", marker)));
+	CloseTransientFile(fd);
+	return is_loading;
+}
+
+/* Removes the marker of the load that is under way.  This also runs at an exit, and in a signal handler. */
+static void
+end_load(int code, Datum arg)
+{
+	(void) code;
+	(void) arg;
+	if (is_loading)
+		(void) unlink(marker);
+	is_loading = false;
+}
+
+/* Handles an immediate shutdown or the crash of another process, for which the dictionary is not to blame. */
+static void
+quit_load(SIGNAL_ARGS)
+{
+	end_load(0, (Datum) 0);
+	SignalHandlerForCrashExit(postgres_signal_arg);
 }
 
 /* Calls the function of a dictionary's template that reads the files, with the rights of its owner. */

@@ -21,6 +21,7 @@
 #include "access/table.h"
 #include "access/transam.h"
 #include "catalog/dependency.h"
+#include "catalog/pg_authid.h"
 #include "catalog/pg_db_role_setting.h"
 #include "catalog/pg_language.h"
 #include "catalog/pg_proc.h"
@@ -36,6 +37,7 @@
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 #include "utils/rel.h"
+#include "utils/syscache.h"
 #include "utils/varlena.h"
 
 #include "pgraft/cluster_hba.h"
@@ -49,11 +51,14 @@ static void check_function(PgraftDefects *defects, Form_pg_proc function, const 
 						   bool only_extensions);
 static bool is_installed(const char *library);
 static List *check_role_settings(PgraftDefects *defects);
-static List *choose_file_settings(Datum array, List **plugins);
+static bool can_log_in(Oid role);
+static void check_settings(PgraftDefects *defects, Oid role, Datum array, List **plugins);
+static void try_settings(PgraftDefects *defects, Oid role, List *settings);
 static void apply_settings(void *settings);
 static void check_plugins(PgraftDefects *defects, List *allowed);
 static void check_subscriptions(PgraftDefects *defects);
 static void check_connection_files(PgraftDefects *defects, const char *subscription, const char *conninfo);
+static const char *find_option(const PQconninfoOption *options, const char *keyword);
 static List *split_list(const char *list);
 static bool is_one_of(const char *name, const char *const *names);
 static void add_missing(PgraftDefects *defects, const char *user, const char *file);
@@ -136,36 +141,40 @@ check_role_settings(PgraftDefects *defects)
 		bool		is_null;
 		Datum		array = heap_getattr(row, Anum_pg_db_role_setting_setconfig, RelationGetDescr(relation),
 										 &is_null);
-		List	   *settings;
-		const ErrorData *error;
-		const char *role;
 
-		if (is_null || (OidIsValid(scope->setdatabase) && scope->setdatabase != MyDatabaseId))
-			continue;
-		settings = choose_file_settings(array, &plugins);
-		error = settings != NIL ? pgraft_attempt(apply_settings, settings) : NULL;
-		if (error == NULL)
-			continue;
-		role = GetUserNameFromId(scope->setrole, true);
-		pgraft_add_defect(defects,
-						  pgraft_make_defect(MyDatabaseId, hash_combine(scope->setrole, scope->setdatabase)),
-						  psprintf("the settings of %s: %s", role != NULL ? psprintf("role \"%s\"", role) : "its sessions",
-								   error->message), NULL);
+		if (!is_null && (!OidIsValid(scope->setdatabase) || scope->setdatabase == MyDatabaseId) &&
+			(!OidIsValid(scope->setrole) || can_log_in(scope->setrole)))
+			check_settings(defects, scope->setrole, array, &plugins);
 	}
 	systable_endscan(scan);
 	table_close(relation, AccessShareLock);
 	return plugins;
 }
 
-/* Returns name and value of each setting that names a file.  Adds the allowed plugins to a list. */
-static List *
-choose_file_settings(Datum array, List **plugins)
+/* Returns whether a role can log in.  Its settings apply at no other time. */
+static bool
+can_log_in(Oid role)
 {
-	static const char *const names[] = {
-		"dynamic_library_path", "local_preload_libraries", "session_preload_libraries", "timezone",
-		"timezone_abbreviations", "lc_messages", "lc_monetary", "lc_numeric", "lc_time", NULL
+	HeapTuple	row = SearchSysCacheCopy1(AUTHOID, ObjectIdGetDatum(role));
+
+	return row != NULL && ((Form_pg_authid) GETSTRUCT(row))->rolcanlogin;
+}
+
+/*
+ * Tries each setting that names a file, and those for libraries together.  Adds the allowed plugins to a
+ * list.  A missing time zone or locale is only a warning at a login, but the session then computes other
+ * results.  That is not so for lc_messages.
+ */
+static void
+check_settings(PgraftDefects *defects, Oid role, Datum array, List **plugins)
+{
+	static const char *const for_libraries[] = {
+		"dynamic_library_path", "local_preload_libraries", "session_preload_libraries", NULL
 	};
-	List	   *settings = NIL;
+	static const char *const for_results[] = {
+		"timezone", "timezone_abbreviations", "lc_monetary", "lc_numeric", "lc_time", NULL
+	};
+	List	   *libraries = NIL;
 	Datum	   *items;
 	int			n;
 
@@ -176,12 +185,36 @@ choose_file_settings(Datum array, List **plugins)
 		char	   *value;
 
 		ParseLongOption(TextDatumGetCString(items[i]), &name, &value);
-		if (value != NULL && is_one_of(name, names))
-			settings = lappend(lappend(settings, name), value);
+		if (value != NULL && is_one_of(name, for_libraries))
+			libraries = lappend(lappend(libraries, name), value);
+		else if (value != NULL && is_one_of(name, for_results))
+			try_settings(defects, role, list_make2(name, value));
 		else if (value != NULL && strcmp(name, PLUGIN_SETTING) == 0)
 			*plugins = list_concat(*plugins, split_list(value));
 	}
-	return settings;
+	if (libraries != NIL)
+		try_settings(defects, role, libraries);
+}
+
+/*
+ * Adds a defect if a list of names and values fails.  Its key comes from the values, because a key for each
+ * role would soon fill the filter, and so hide other defects.
+ */
+static void
+try_settings(PgraftDefects *defects, Oid role, List *settings)
+{
+	const ErrorData *error = pgraft_attempt(apply_settings, settings);
+	const char *name;
+	uint32		key = 0;
+
+	if (error == NULL)
+		return;
+	for (int i = 1; i < list_length(settings); i += 2)
+		key += string_hash(list_nth(settings, i), MAXPGPATH);
+	name = GetUserNameFromId(role, true);
+	pgraft_add_defect(defects, pgraft_make_defect(MyDatabaseId, key),
+					  psprintf("the settings of %s: %s", name != NULL ? psprintf("role \"%s\"", name) : "its sessions",
+							   error->message), NULL);
 }
 
 /* Applies settings as a login does, and raises an error if one names something that is missing. */
@@ -242,19 +275,40 @@ check_subscriptions(PgraftDefects *defects)
 	table_close(relation, AccessShareLock);
 }
 
-/* Adds a defect for each file with credentials that a connection string names and this server cannot read. */
+/* Adds a defect for each file with credentials that a connection would use and this server cannot read. */
 static void
 check_connection_files(PgraftDefects *defects, const char *subscription, const char *conninfo)
 {
-	static const char *const names[] = {"passfile", "sslcert", "sslkey", "sslrootcert", NULL};
 	PQconninfoOption *options = PQconninfoParse(conninfo, NULL);
+	const char *host = find_option(options, "host");
+	const char *mode = find_option(options, "sslmode");
+	bool		is_local = is_absolute_path(host) && strchr(host, ',') == NULL &&
+		find_option(options, "hostaddr")[0] == '\0';
+	bool		uses_tls = !is_local && strcmp(mode, "disable") != 0;
+	bool		sends_certificate = uses_tls && strcmp(find_option(options, "sslcertmode"), "disable") != 0;
+	const char *files[] = {
+		find_option(options, "password")[0] == '\0' ? find_option(options, "passfile") : "",
+		sends_certificate ? find_option(options, "sslcert") : "",
+		sends_certificate ? find_option(options, "sslkey") : "",
+		uses_tls && strncmp(mode, "verify-", strlen("verify-")) == 0 ? find_option(options, "sslrootcert") : ""
+	};
 
 	/* "system" and "ENGINE:KEY" are not files */
-	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
-		if (option->val != NULL && is_one_of(option->keyword, names) && option->val[0] != '\0' &&
-			strcmp(option->val, "system") != 0 && strchr(option->val, ':') == NULL && access(option->val, R_OK) != 0)
-			add_missing(defects, psprintf("subscription \"%s\"", subscription), option->val);
+	for (size_t i = 0; i < lengthof(files); i++)
+		if (files[i][0] != '\0' && strcmp(files[i], "system") != 0 && strchr(files[i], ':') == NULL &&
+			access(files[i], R_OK) != 0)
+			add_missing(defects, psprintf("subscription \"%s\"", subscription), files[i]);
 	PQconninfoFree(options);
+}
+
+/* Returns the value of a connection's option, or "".  The options may be NULL. */
+static const char *
+find_option(const PQconninfoOption *options, const char *keyword)
+{
+	for (; options != NULL && options->keyword != NULL; options++)
+		if (options->val != NULL && strcmp(options->keyword, keyword) == 0)
+			return options->val;
+	return "";
 }
 
 void

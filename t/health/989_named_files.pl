@@ -7,6 +7,7 @@ use strict;
 use warnings FATAL => 'all';
 
 use PgraftCluster;
+use POSIX qw(mkfifo);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -39,6 +40,9 @@ my $lists_plugins = $cluster->query(1, q{SELECT count(*) FROM pg_settings WHERE 
 older_members();
 new_objects();
 missing_files();
+harmless_objects();
+stale_settings();
+crashing_load();
 loads_once();
 rules_and_maps();
 shared_rules();
@@ -126,7 +130,7 @@ sub new_objects
 	{
 		$cluster->query(2, 'ALTER SYSTEM RESET output_plugin_libraries');
 		after_reload('2 library_missing', 'a plugin that is installed must be allowed, too');
-		$cluster->query(1, $_) for 'CREATE ROLE consumer', 'ALTER ROLE consumer SET output_plugin_libraries = own_plugin';
+		$cluster->query(1, $_) for 'CREATE ROLE consumer LOGIN', 'ALTER ROLE consumer SET output_plugin_libraries = own_plugin';
 		$cluster->wait_replayed;
 		after_reload('', 'at least for a role');
 		$cluster->query(2, 'ALTER SYSTEM SET output_plugin_libraries = pgoutput, own_plugin');
@@ -137,7 +141,7 @@ sub new_objects
 	  'CREATE TEXT SEARCH DICTIONARY phrases (TEMPLATE = thesaurus, DICTFILE = shop, DICTIONARY = stops)',
 	  'CREATE TEXT SEARCH DICTIONARY accents (TEMPLATE = unaccent, RULES = shop)',
 	  q{CREATE FUNCTION handler() RETURNS language_handler AS 'own_function', 'plpgsql_call_handler' LANGUAGE C},
-	  'CREATE ROLE clerk', 'ALTER ROLE clerk SET session_preload_libraries = own_login',
+	  'CREATE ROLE clerk LOGIN', 'ALTER ROLE clerk SET session_preload_libraries = own_login',
 	  q{CREATE SUBSCRIPTION orders CONNECTION 'host=/nowhere passfile=publisher.pass' PUBLICATION orders WITH (connect = false)},
 	  'ALTER SUBSCRIPTION orders ENABLE', q{CREATE DATABASE latin TEMPLATE template0 ENCODING LATIN1 LOCALE 'C'};
 	$cluster->wait_replayed;
@@ -164,6 +168,7 @@ sub missing_files
 		put(2, $file, $damaged);
 		$cluster->node(2)->reload;
 		$cluster->wait_ok("$file: the member names the cause", sub { $cluster->query(2, DETAILS) =~ $cause });
+		$cluster->wait_until('the primary has the report', sub { $cluster->query(1, FINDINGS) =~ /2 library_missing/ });
 		like(check(), qr/^fitness\tlibrary_missing\t.*$cause/m, "$file: and so does check");
 		put(2, $file, $contents{$file});
 	}
@@ -175,6 +180,71 @@ sub missing_files
 	like(check(), qr/^dictionary\tshop\.syn\tchecksum/m, 'check names its file');
 	put(2, 'shop.syn', $contents{'shop.syn'});
 	after_reload('', 'the same words again');
+	return;
+}
+
+# A missing library on member 2 shows when a probe has seen the new objects.
+sub harmless_objects
+{
+	my $subscribe = q{CREATE SUBSCRIPTION %1$s CONNECTION '%2$s' PUBLICATION p WITH (connect = false); ALTER SUBSCRIPTION %1$s ENABLE};
+	my %connections = (
+		with_password => 'host=/nowhere password=secret passfile=absent sslcert=absent',
+		unverified => 'host=/nowhere,/nowhere sslmode=require sslrootcert=absent');
+
+	$cluster->query(1, $_) for 'CREATE ROLE retired', 'ALTER ROLE retired SET session_preload_libraries = absent',
+	  'CREATE SCHEMA words', 'CREATE TEXT SEARCH DICTIONARY words.plain (TEMPLATE = simple)',
+	  'SET search_path = words; CREATE TEXT SEARCH DICTIONARY idioms (TEMPLATE = thesaurus, DICTFILE = shop, DICTIONARY = plain)',
+	  map { sprintf($subscribe, $_, $connections{$_}) } keys %connections;
+	$cluster->wait_replayed;
+	put(2, 'own_function.so', undef);
+	after_reload('2 library_missing', 'the members check the new objects');
+	put(2, 'own_function.so', $contents{'own_function.so'});
+	after_reload('', 'a role without logins, files that libpq ignores, and a subdictionary in a schema are no defects');
+	$cluster->query(1, "ALTER SUBSCRIPTION $_ DISABLE") for keys %connections;
+	return;
+}
+
+sub stale_settings
+{
+	$cluster->query(1, join '', map { "CREATE ROLE stale$_ LOGIN; ALTER ROLE stale$_ SET local_preload_libraries = absent;" } 1 .. 100);
+	$cluster->wait_replayed;
+	put(2, 'own_function.so', undef);
+	after_reload('1 library_missing,2 library_missing,3 library_missing', 'all members lack a library of many roles');
+	like(($cluster->try_query(1, 'SELECT pgraft_switchover(2)'))[2], qr/unfit/, 'that hides no other defect');
+	put(2, 'own_function.so', $contents{'own_function.so'});
+	$cluster->query(1, 'DROP ROLE ' . join ', ', map { "stale$_" } 1 .. 100);
+	$cluster->wait_replayed;
+	after_reload('', 'the roles are gone');
+	return;
+}
+
+# Returns the process that loads a dictionary on member 2, once it waits for a writer of the pipe.
+sub blocked_probe
+{
+	my $pid;
+
+	$cluster->wait_until('the probe waits in the load', sub {
+		$pid = ($cluster->try_query(2, q{SELECT pid FROM pg_stat_activity WHERE backend_type = 'pgraft fitness probe'
+			AND backend_start < now() - interval '1 s'}))[1];
+		return $pid && (() = glob(path(2, 'pgsql_tmp.dictionary_*')));
+	});
+	return $pid;
+}
+
+sub crashing_load
+{
+	put(2, 'shop.syn', undef);
+	mkfifo(path(2, 'shop.syn'), 0600) or die "could not create a pipe: $!";
+	$cluster->node(2)->reload;
+	blocked_probe();
+	$cluster->stop(2, 'immediate');
+	is_deeply([ glob(path(2, 'pgsql_tmp.dictionary_*')) ], [], 'an immediate shutdown during a load blames no dictionary');
+	$cluster->start_node(2);
+	kill('KILL', blocked_probe());
+	$cluster->wait_ok('a load that has crashed the server is a defect, and is not repeated',
+		sub { ($cluster->try_query(2, DETAILS))[1] =~ /"synonyms": loading it has crashed/ });
+	put(2, 'shop.syn', $contents{'shop.syn'});
+	after_reload('', 'another file is tried');
 	return;
 }
 
