@@ -99,13 +99,11 @@ ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bool remove_old)
 }
 
 const CtlDisk *
-ctl_find_full_disk(const CtlPlan *plan)
+ctl_find_full_disk(const CtlPlan *plan, PgraftRoom *room)
 {
-	PgraftRoom	room;
-
 	for (int i = 0; i < plan->n_disks; i++)
-		if (pgraft_measure_room(plan->disks[i].directory, &room) &&
-			!pgraft_room_takes(&room, plan->disks[i].reserve))
+		if (pgraft_measure_room(plan->disks[i].directory, room) &&
+			(room->free_bytes < plan->disks[i].reserve || room->free_inodes < plan->disks[i].reserved_inodes))
 			return &plan->disks[i];
 	return NULL;
 }

@@ -457,10 +457,11 @@ typedef struct CtlDisk
 {
 	const char *directory;
 	PgraftRoom	room;
-	double		best_share;		/* see ctl_best_share() */
+	CtlCompression compression;
 	CtlSize		needed;
 	CtlSize		old;			/* of data that the copy replaces */
 	uint64		reserve;		/* with less free space, it counts as full */
+	uint64		reserved_inodes;	/* and with fewer of those */
 } CtlDisk;
 
 typedef struct CtlPlan
@@ -474,8 +475,8 @@ typedef struct CtlPlan
 									 * first */
 } CtlPlan;
 
-/* Returns a disk of the plan that is nearly full now, or NULL. */
-extern const CtlDisk *ctl_find_full_disk(const CtlPlan *plan);
+/* Returns a disk of the plan that is nearly full now, and sets its present room.  Returns NULL if none is. */
+extern const CtlDisk *ctl_find_full_disk(const CtlPlan *plan, PgraftRoom *room);
 
 /*
  * Prepares for a copy beside the old data, or removes that data first.  Returns the options with

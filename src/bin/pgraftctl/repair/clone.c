@@ -180,17 +180,33 @@ run_base_backup(const CtlCopyOptions *options, const CtlPlan *plan, bool remove_
 static bool
 old_data_is_in_the_way(const CtlPlan *plan)
 {
-	const CtlDisk *disk = ctl_find_full_disk(plan);
+	PgraftRoom	left;
+	const CtlDisk *disk = ctl_find_full_disk(plan, &left);
+	bool		lacks_space;
+	bool		lacks_inodes;
 
 	if (disk == NULL)
 		return false;
-	if (plan->fits_without_old && (disk->old.most >= disk->room.free_bytes / USEFUL_SHARE ||
-								   disk->old.inodes >= disk->room.free_inodes / USEFUL_SHARE))
+
+	/* these say what would still be short without the old data */
+	lacks_space = left.free_bytes < disk->reserve && disk->old.most < disk->room.free_bytes / USEFUL_SHARE;
+	lacks_inodes = left.free_inodes < disk->reserved_inodes &&
+		disk->old.inodes < disk->room.free_inodes / USEFUL_SHARE;
+	if (plan->fits_without_old && !lacks_space && !lacks_inodes)
 		return true;
 	pg_log_error("the copy has filled the disk of \"%s\"", disk->directory);
-	pg_log_error_detail("The old data takes only %llu MB there, so it is not removed.",
-						(unsigned long long) (disk->old.most / MEGABYTE));
-	pg_log_error_hint("The disk must hold the WAL that the primary writes during a copy.  Enlarge it, or reduce the load.");
+	if (lacks_space)
+		pg_log_error_detail("The old data takes only %llu MB there, so it is not removed.",
+							(unsigned long long) (disk->old.most / MEGABYTE));
+	else if (lacks_inodes)
+		pg_log_error_detail("The old data takes only %llu inodes there, so it is not removed.",
+							(unsigned long long) disk->old.inodes);
+	else
+		pg_log_error_detail("The copy might not fit in the place of the old data either, so that is not removed.");
+	if (lacks_space)
+		pg_log_error_hint("The disk must hold the WAL that the primary writes during a copy.  Enlarge it, or reduce the load.");
+	else
+		pg_log_error_hint("Enlarge the disk, or raise its quota if it has one.");
 	return false;
 }
 

@@ -34,6 +34,7 @@
 #include "server/server.h"
 
 #define SEGMENTS 3				/* WAL of the copy, at least */
+#define SPARE_INODES 20			/* for a server beside the copy, at least */
 #define BYTES_PER_INODE 1024	/* at least, by the rows that the catalogs
 								 * have for each file */
 
@@ -44,7 +45,7 @@ static bool choose_directories(const char *data_directory, CtlPlan *plan);
 static bool check_writable(const char *directory, const char *what);
 static bool measure_disks(const char *data_directory, const char *conninfo, CtlPlan *plan);
 static CtlDisk *find_disk(CtlPlan *plan, const char *directory);
-static bool fits_beside(const CtlDisk *disk, uint64 segments);
+static bool fits_beside(const CtlDisk *disk);
 static bool fits_without_old(const CtlDisk *disk);
 static bool check_fit(const CtlDisk *disk);
 static char **list_old_data(const char *data_directory);
@@ -67,15 +68,13 @@ ctl_plan_copy(const char *data_directory, const char *conninfo, const char *node
 	plan->fits_without_old = true;
 	for (CtlDisk *disk = plan->disks; disk < plan->disks + plan->n_disks; disk++)
 	{
-		/*
-		 * half of the margin of fits_beside(), so that a server there can
-		 * still write
-		 */
-		disk->reserve = disk->needed.least / 20 + segments;
+		/* so that a server there can still write */
+		disk->reserve = disk->needed.most / 20 + segments;
+		disk->reserved_inodes = disk->needed.inodes / 20 + SPARE_INODES;
 		if (!check_fit(disk))
 			return false;
 		plan->fits_without_old = plan->fits_without_old && fits_without_old(disk);
-		*remove_old = *remove_old || (disk->old.most > 0 && !fits_beside(disk, segments));
+		*remove_old = *remove_old || (disk->old.most > 0 && !fits_beside(disk));
 	}
 	*remove_old = *remove_old && plan->fits_without_old;
 	return true;
@@ -117,21 +116,22 @@ measure_disks(const char *data_directory, const char *conninfo, CtlPlan *plan)
 	/* samples and counts take time, so a disk with ample room gets none */
 	for (int i = 0; i < plan->n_disks; i++)
 		if (plan->disks[i].room.free_bytes / 2 < total)
-			plan->disks[i].best_share = ctl_best_share(plan->disks[i].directory);
+			plan->disks[i].compression = ctl_find_compression(plan->disks[i].directory);
 	ctl_add_size(&disk->needed, (CtlSize) {segments, segments, SEGMENTS});
-	ctl_add_size(&disk->old, ctl_size_to_free(CTL_WORDS(psprintf("%s/.", wal)), disk->best_share));
+	ctl_add_size(&disk->old, ctl_size_to_free(CTL_WORDS(psprintf("%s/.", wal)), disk->compression));
 	for (const CtlSpace *space = plan->spaces; space < plan->spaces + plan->n; space++)
 	{
 		char	   *version = psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, space->directory);
+		char	   *const *old = space->location != NULL ? CTL_WORDS(version) : list_old_data(data_directory);
 		CtlSize		size = {space->size, space->size, 0};
 
 		if ((disk = find_disk(plan, space->directory)) == NULL)
 			return false;
-		if (disk->best_share < 1 || disk->room.free_inodes < total / BYTES_PER_INODE)
-			size = ctl_size_of_space(conninfo, space, disk->best_share);
+		if (disk->compression.best_share < 1 || disk->room.free_inodes < total / BYTES_PER_INODE)
+			size = ctl_size_of_space(conninfo, space, disk->compression);
+		size.most = Max(size.most, ctl_scale_files(old, space->size, disk->compression));
 		ctl_add_size(&disk->needed, size);
-		ctl_add_size(&disk->old, ctl_size_to_free(space->location != NULL ? CTL_WORDS(version) :
-												  list_old_data(data_directory), disk->best_share));
+		ctl_add_size(&disk->old, ctl_size_to_free(old, disk->compression));
 	}
 	return true;
 }
@@ -140,7 +140,7 @@ measure_disks(const char *data_directory, const char *conninfo, CtlPlan *plan)
 static CtlDisk *
 find_disk(CtlPlan *plan, const char *directory)
 {
-	CtlDisk		found = {.directory = directory, .best_share = 1};
+	CtlDisk		found = {.directory = directory, .compression = CTL_NO_COMPRESSION};
 
 	if (!pgraft_measure_room(directory, &found.room))
 	{
@@ -156,17 +156,17 @@ find_disk(CtlPlan *plan, const char *directory)
 
 /* Returns whether the copy fits beside the old data, even though the primary grows while it is copied. */
 static bool
-fits_beside(const CtlDisk *disk, uint64 segments)
+fits_beside(const CtlDisk *disk)
 {
-	return disk->needed.least + disk->needed.least / 10 + segments <= disk->room.free_bytes &&
-		disk->needed.inodes + disk->needed.inodes / 10 <= disk->room.free_inodes;
+	return disk->needed.least + disk->needed.least / 20 + disk->reserve <= disk->room.free_bytes &&
+		disk->needed.inodes + disk->needed.inodes / 20 + disk->reserved_inodes <= disk->room.free_inodes;
 }
 
 /* Returns whether the copy fits once the old data is removed, whichever way the disk compresses. */
 static bool
 fits_without_old(const CtlDisk *disk)
 {
-	uint64		margin = disk->best_share < 1 ? disk->needed.least / 10 : 0;
+	uint64		margin = disk->compression.best_share < 1 ? disk->needed.least / 10 : 0;
 
 	return disk->needed.least + margin <= disk->room.free_bytes + disk->old.least &&
 		disk->needed.most + margin <= disk->room.free_bytes + disk->old.most &&
@@ -186,7 +186,7 @@ check_fit(const CtlDisk *disk)
 	if (disk->needed.inodes > room->free_inodes + disk->old.inodes)
 		pg_log_error_detail("The copy needs " UINT64_FORMAT " inodes.  " UINT64_FORMAT " are free, and the old data takes "
 							UINT64_FORMAT ".", disk->needed.inodes, room->free_inodes, disk->old.inodes);
-	else if (disk->best_share < 1)
+	else if (disk->compression.best_share < 1)
 		pg_log_error_detail("Compressed, the copy needs " UINT64_FORMAT " to " UINT64_FORMAT " MB.  " UINT64_FORMAT
 							" MB are free, and the old data takes " UINT64_FORMAT " to " UINT64_FORMAT " MB.",
 							disk->needed.least / MEGABYTE, disk->needed.most / MEGABYTE,

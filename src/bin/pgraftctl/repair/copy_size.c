@@ -40,7 +40,7 @@
 static PGconn *connect_for_files(const char *conninfo);
 
 CtlSize
-ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share)
+ctl_size_of_space(const char *conninfo, const CtlSpace *space, CtlCompression compression)
 {
 	const char *parameters[] = {
 		space->oid != NULL ? psprintf("pg_tblspc/%s/" TABLESPACE_VERSION_DIRECTORY, space->oid) : "base",
@@ -52,7 +52,7 @@ ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share
 	CtlSample	sample = {0};
 	CtlSize		size;
 
-	for (int i = 0; i < PQntuples(points) && best_share < 1 && !ctl_end_requested; i++)
+	for (int i = 0; i < PQntuples(points) && compression.best_share < 1 && !ctl_end_requested; i++)
 	{
 		int64		offset = strtoi64(PQgetvalue(points, i, 2), NULL, 10);
 		PGresult   *piece = ctl_read_chunk(source, PQgetvalue(points, i, 1),
@@ -64,10 +64,10 @@ ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share
 			sample.n = 0;
 			break;
 		}
-		ctl_add_piece(&sample, PQgetvalue(piece, 0, 0), PQgetlength(piece, 0, 0));
+		ctl_add_piece(&sample, PQgetvalue(piece, 0, 0), PQgetlength(piece, 0, 0), compression);
 		PQclear(piece);
 	}
-	size = ctl_scale_sample(&sample, space->size, best_share);
+	size = ctl_scale_sample(&sample, space->size, compression.best_share);
 	if (PQntuples(points) > 0)
 		size.inodes = strtou64(PQgetvalue(points, 0, 0), NULL, 10) + (space->oid == NULL ? OTHER_INODES : 0);
 	PQclear(points);

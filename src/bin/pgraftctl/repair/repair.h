@@ -202,8 +202,8 @@ extern uint64 ctl_total_free_space(const char *data_directory);
 
 /* ---- copy_size.c ---- */
 
-/* Returns the room that a tablespace of the source takes on a disk with that best share (sizes.h). */
-extern CtlSize ctl_size_of_space(const char *conninfo, const CtlSpace *space, double best_share);
+/* Returns the room that a tablespace of the source takes on a disk that compresses so. */
+extern CtlSize ctl_size_of_space(const char *conninfo, const CtlSpace *space, CtlCompression compression);
 
 /* ---- transfer.c ---- */
 

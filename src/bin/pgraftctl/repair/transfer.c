@@ -81,6 +81,7 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 	Watch		watch = {.conninfo = ctl_name_clone(conninfo, node_id), .began = ctl_now_ms()};
 	int64		advanced = watch.began;
 	uint64		activity = 0;
+	PgraftRoom	room;
 	int			n = 0;
 
 	while (argv[n] != NULL)
@@ -92,7 +93,7 @@ ctl_run_transfer(char **argv, const char *option, const char *conninfo, const ch
 	watch.moved = watch.began;
 	while (!ctl_end_requested && !ctl_await_child(&child, POLL_SECONDS * 1000))
 	{
-		if (plan != NULL && ctl_find_full_disk(plan) != NULL)
+		if (plan != NULL && ctl_find_full_disk(plan, &room) != NULL)
 		{
 			(void) ctl_end_child(&child, SIGTERM);
 			return CTL_TRANSFER_FAILED;

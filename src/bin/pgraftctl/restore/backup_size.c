@@ -29,14 +29,22 @@ ctl_size_of_backup(const CtlStanza *stanza, const CtlBackup *backup, const char 
 {
 	double		share = stored_share(stanza, backup);
 	char	   *tables = member != NULL ? psprintf("%s/base/.", member) : NULL;
-	CtlSize		size = ctl_size_of_copy(CTL_WORDS(tables), backup->size, directory);
+	CtlSize		like_member = ctl_size_of_copy(CTL_WORDS(tables), backup->size, directory);
 	CtlSample	stored = {1, share * STRONGER, Min(share * WEAKER, 1)};
-	uint64		inodes = size.inodes;
+	CtlCompression compression;
+	CtlSize		size;
+
+	if (share >= COMPRESSED_SHARE || like_member.least >= backup->size)
+		return like_member;
 
 	/* the backup may be from before the member's data changed */
-	if (share < COMPRESSED_SHARE && size.least < backup->size)
-		size = ctl_scale_sample(&stored, backup->size, ctl_best_share(directory));
-	size.inodes = inodes;
+	compression = ctl_find_compression(directory);
+	size = ctl_scale_sample(&stored, backup->size, compression.best_share);
+	size.inodes = like_member.inodes;
+
+	/* the repository says nothing of how this disk rounds its records */
+	if (compression.shows_blocks && (member != NULL || compression.record_bytes < CTL_PIECE_BYTES))
+		size.most = Max(size.most, like_member.most);
 	return size;
 }
 
@@ -65,7 +73,7 @@ ctl_check_backup_fits(const CtlStanza *stanza, const CtlBackup *backup, const ch
 		available >= backup->size)
 		return true;
 	needed = ctl_size_of_backup(stanza, backup, member, member);
-	available += ctl_size_to_free(CTL_WORDS(psprintf("%s/.", member)), ctl_best_share(member)).most;
+	available += ctl_size_to_free(CTL_WORDS(psprintf("%s/.", member)), ctl_find_compression(member)).most;
 
 	/* the repository does not say how much goes into each tablespace */
 	for (char **name = names; *name != NULL; name++)
@@ -77,9 +85,17 @@ ctl_check_backup_fits(const CtlStanza *stanza, const CtlBackup *backup, const ch
 	}
 	if (needed.most <= available)
 		return true;
+	if (needed.least <= available)
+	{
+		pg_log_warning("the backup might not fit into \"%s\"", member);
+		pg_log_warning_detail("Compressed, it needs " UINT64_FORMAT " to " UINT64_FORMAT " MB, and " UINT64_FORMAT
+							  " MB would be free without the old data.",
+							  needed.least / MEGABYTE, needed.most / MEGABYTE, available / MEGABYTE);
+		return true;
+	}
 	pg_log_error("the backup does not fit into \"%s\"", member);
-	pg_log_error_detail("It needs " UINT64_FORMAT " MB, and " UINT64_FORMAT " MB would be free without the old data.",
-						needed.most / MEGABYTE, available / MEGABYTE);
-	pg_log_error_hint("Enlarge the disk, or restore another member.  To delete the old data and try anyway, add --allow-data-loss.");
+	pg_log_error_detail("It needs at least " UINT64_FORMAT " MB, and " UINT64_FORMAT " MB would be free without the old data.",
+						needed.least / MEGABYTE, available / MEGABYTE);
+	pg_log_error_hint("Enlarge the disk, or restore another member.");
 	return false;
 }

@@ -124,7 +124,7 @@ prepare(InPlace *restore, CtlRecovery *recovery)
 	ctl_given_target.checks_all_wal = true;
 	return ctl_plan_recovery(recovery, &restore->stanza, &ctl_given_target, options->allow_data_loss) &&
 		ctl_check_member_recovers(options->data_directory, recovery) &&
-		(options->allow_data_loss || recovery->backup == NULL ||
+		(recovery->backup == NULL ||
 		 ctl_check_backup_fits(&restore->stanza, recovery->backup, options->data_directory)) &&
 		(segment == NULL || ctl_repository_reaches(&restore->stanza, primary, segment) ||
 		 accepts_loss(restore, ARCHIVER_HINT)) &&

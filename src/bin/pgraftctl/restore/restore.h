@@ -335,7 +335,7 @@ extern bool ctl_write_recovery_settings(const char *directory, const CtlRecovery
 extern CtlSize ctl_size_of_backup(const CtlStanza *stanza, const CtlBackup *backup, const char *directory,
 								  const char *member);
 
-/* Checks that a backup fits in the place of a member's data, if it has any.  Prints an error if not. */
+/* Checks that a backup can fit in the place of a member's data.  Prints an error, or warns in doubt. */
 extern bool ctl_check_backup_fits(const CtlStanza *stanza, const CtlBackup *backup, const char *member);
 
 /* ---- abandoned.c ---- */

@@ -32,20 +32,32 @@ typedef struct CtlSample
 	double		most;
 } CtlSample;
 
-/*
- * Returns the share of its size that the most compressible file takes in a directory, which is 1 if the disk
- * does not compress.  It writes a small file to find out.
- */
-extern double ctl_best_share(const char *directory);
+/* How a disk compresses. */
+typedef struct CtlCompression
+{
+	double		best_share;		/* of its size that the most compressible file
+								 * takes; 1 = the disk does not compress */
+	int			record_bytes;	/* that it compresses together */
+	bool		shows_blocks;	/* stat() shows what a file really takes */
+	dev_t		device;
+} CtlCompression;
+
+#define CTL_NO_COMPRESSION ((CtlCompression) {.best_share = 1, .record_bytes = CTL_PIECE_BYTES})
+
+/* Finds out with a small file how the disk of a directory compresses. */
+extern CtlCompression ctl_find_compression(const char *directory);
 
 /* Adds a piece of a file, of up to CTL_PIECE_BYTES, to a sample. */
-extern void ctl_add_piece(CtlSample *sample, const char *piece, int length);
+extern void ctl_add_piece(CtlSample *sample, const char *piece, int length, CtlCompression compression);
 
 /* Returns the room for so many bytes like the sample, which may be empty, on a disk with that best share. */
 extern CtlSize ctl_scale_sample(const CtlSample *sample, uint64 bytes, double best_share);
 
-/* Returns the room that the removal of files and trees frees on a disk with that best share. */
-extern CtlSize ctl_size_to_free(char *const *paths, double best_share);
+/* Returns what so many bytes take at the ratio of these files and trees, or 0 if that disk shows none. */
+extern uint64 ctl_scale_files(char *const *paths, uint64 bytes, CtlCompression compression);
+
+/* Returns the room that the removal of files and trees frees. */
+extern CtlSize ctl_size_to_free(char *const *paths, CtlCompression compression);
 
 /*
  * Returns the room that a copy of files and trees takes in a directory.  Unless `bytes` is 0, the copy has
