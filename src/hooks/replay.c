@@ -99,7 +99,6 @@ static int	list_processes(pid_t (*processes)[2]);
 
 static void (*next_rm_startup) (void) = NULL;
 static GucStringCheckHook next_check = NULL;
-static bool has_begun_redo = false;
 
 void
 pgraft_ha_install_replay(void)
@@ -122,20 +121,23 @@ pgraft_ha_install_replay(void)
  */
 
 /*
- * Turns a shutdown into an immediate one if redo has not yet begun after a crash.
+ * Turns a shutdown into an immediate one if the postmaster has not yet seen redo begin after a crash.
  *
  * In that interval PostgreSQL has started a checkpointer that it does not signal to exit in a
  * shutdown, and for which it waits forever.  A demotion is such a restart, so a server that
  * is stopped right after a switchover would hang.  An immediate shutdown loses nothing,
  * because the next start begins with the same recovery.
  *
- * Runs when redo begins, and when the process exits before that, as it does in "restore_command".
+ * The postmaster may see the shutdown first even after redo has begun.  But it starts no worker before it has
+ * seen redo, so a status of the consensus worker ends the interval.
+ *
+ * Runs when redo begins, and when the process exits.
  */
 static void
 end_early_shutdown(void)
 {
-	if (!AmStartupProcess() || has_begun_redo || pgraft_ha_shared == NULL ||
-		!pgraft_ha_shared->starts_again || !pgraft_is_stopping())
+	if (!AmStartupProcess() || pgraft_ha_shared == NULL || !pgraft_ha_shared->starts_again ||
+		pg_atomic_read_u32(&pgraft_shared->status_version) != 0 || !pgraft_is_stopping())
 		return;
 	ereport(LOG,
 			(errmsg("pgraft makes the shutdown of this server an immediate one, because its recovery has not begun")));
@@ -152,7 +154,6 @@ prepare_startup_process(void)
 	if (next_rm_startup != NULL)
 		next_rm_startup();
 	end_early_shutdown();
-	has_begun_redo = true;
 	if (AmStartupProcess() && pgraft_ha_shared != NULL)
 		pqsignal(SIGWINCH, change_pace);
 	if (AmStartupProcess() && access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0)
