@@ -22,6 +22,7 @@
 #include "storage/shmem.h"
 #include "utils/guc.h"
 
+#include "pgraft/client_sockets.h"
 #include "pgraft/copy.h"
 #include "pgraft/crash_restart.h"
 #include "pgraft/health.h"

@@ -634,16 +634,6 @@ extern void pgraft_end_probe(void);
  */
 extern void pgraft_ha_record_session(raft_time logged_in_at);
 
-/* ---- client_sockets.c ---- */
-/* Finds out how a session's socket can be closed here, and installs the hook that publishes it. */
-extern void pgraft_ha_install_client_sockets(void);
-
-extern Size pgraft_ha_client_sockets_size(void);
-extern void pgraft_ha_create_client_sockets(void);
-
-/* Shuts down the socket of the session with this entry (processes.h), if it has a client.  Never waits. */
-extern void pgraft_ha_close_client_socket(int number, int pid);
-
 /* ---- clients.c ---- */
 /* Installs the hook that delays or refuses new connections on a server without a lease. */
 extern void pgraft_ha_install_clients(void);

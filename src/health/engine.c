@@ -110,24 +110,6 @@ pgraft_check_health(void)
 	return health;
 }
 
-const PgraftHealthRow *
-pgraft_health_row(const PgraftHealth *health, const char *check)
-{
-	ListCell   *cell;
-
-	foreach(cell, health->rows)
-		if (strcmp(((PgraftHealthRow *) lfirst(cell))->check, check) == 0)
-		return lfirst(cell);
-	return NULL;
-}
-
-char *
-pgraft_finding_text(const PgraftFinding *finding)
-{
-	return finding->rule->unit == PGRAFT_UNIT_UNREPORTED ? finding->detail :
-		psprintf("%s %s.", pgraft_member_name(finding->member), finding->detail);
-}
-
 const char *
 pgraft_severity_name(PgraftSeverity severity)
 {

@@ -35,6 +35,24 @@ static const char *archiver_text(uint32 fault);
 static const char *slot_text(int64 hash);
 static const char *session_state_text(int64 value);
 
+const PgraftHealthRow *
+pgraft_health_row(const PgraftHealth *health, const char *check)
+{
+	ListCell   *cell;
+
+	foreach(cell, health->rows)
+		if (strcmp(((PgraftHealthRow *) lfirst(cell))->check, check) == 0)
+		return lfirst(cell);
+	return NULL;
+}
+
+char *
+pgraft_finding_text(const PgraftFinding *finding)
+{
+	return finding->rule->unit == PGRAFT_UNIT_UNREPORTED ? finding->detail :
+		psprintf("%s %s.", pgraft_member_name(finding->member), finding->detail);
+}
+
 bool
 pgraft_health_answers(const HealthContext *context, uint32 member)
 {

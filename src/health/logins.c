@@ -44,7 +44,7 @@ typedef struct Explanation
 static const Explanation explanations[] = {
 	[PGRAFT_LOGIN_OTHER] = {AT_CLIENT, "cannot log in to $1 for replication",
 	"The server log of $N has the error.  Check its \"primary_conninfo\"." CHECK_AGAIN},
-	[PGRAFT_LOGIN_RULE] = {AT_SERVER, "refuses the replication logins of $1, because of its \"pg_hba.conf\""},
+	[PGRAFT_LOGIN_RULE] = {AT_SERVER, "refuses the replication logins of $1, because of its \"pg_hba.conf\"", NULL},
 	[PGRAFT_LOGIN_TLS] = {AT_EITHER, "has no working TLS with $1: \"ssl\" is off, or a certificate is not accepted",
 		"The server log of the member that connects has the error.  Correct \"ssl\", the certificate files, or those that "
 	"\"primary_conninfo\" names, and run \"SELECT pg_reload_conf()\" on $N."},

@@ -5,7 +5,7 @@
  *
  * A session that waits for a hung disk or a blocked server log reacts to no signal, and "pgraft ha" may
  * wait, too.  The kernel keeps the connection alive, so the client would never look for the new primary.
- * The consensus worker therefore has the session's socket shut down (src/hooks/client_sockets.c).
+ * The consensus worker therefore has the session's socket shut down (src/shared/client_sockets.c).
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,8 +18,8 @@
 
 #include <signal.h>
 
+#include "pgraft/client_sockets.h"
 #include "pgraft/compat.h"
-#include "pgraft/hooks.h"
 #include "pgraft/processes.h"
 
 #include "internal.h"

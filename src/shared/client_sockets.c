@@ -11,7 +11,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/client_sockets.c
+ *	  src/shared/client_sockets.c
  *
  *-------------------------------------------------------------------------
  */
@@ -32,8 +32,8 @@
 #include "storage/proc.h"
 #include "storage/shmem.h"
 
+#include "pgraft/client_sockets.h"
 #include "pgraft/descriptors.h"
-#include "pgraft/hooks.h"
 #include "pgraft/processes.h"
 #include "pgraft/thread.h"
 
