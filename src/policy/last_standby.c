@@ -10,8 +10,8 @@
  * standby away would also lift the rule.  sync_set.c applies the result.
  *
  * A primary that may commit alone must not do so because its own large packets are lost: no member could
- * replace it afterwards.  So while its standbys are late, it pads its health messages.  If those do not arrive,
- * nothing behind them does.  It is then silent, and is replaced while the standby still has all commits.
+ * replace it afterwards.  So while its standbys are late, it pads its health messages.  If those are lost,
+ * so is all that follows.  It is then silent, and is replaced while the standby still has all commits.
  *
  * Copyright (c) 2026, pgraft contributors
  *
