@@ -382,7 +382,7 @@ $(BUILD)/server/%.o: src/%.c
 $(BUILD)/server/http/page_files.o: $(SRC)src/http/page.css $(SRC)src/http/page.js
 	@$(MAKEDIR)
 	for type in css js; do \
-		echo "const char pgraft_page_$${type}[] ="; \
+		echo "extern const char pgraft_page_$${type}[]; const char pgraft_page_$${type}[] ="; \
 		sed 's/[\\"?]/\\&/g; s/.*/"&\\n"/' $(SRC)src/http/page.$$type; \
 		echo ';'; \
 	done >$(@:.o=.c)
