@@ -51,11 +51,11 @@ static const Explanation explanations[] = {
 	[PGRAFT_LOGIN_PORT] = {AT_SERVER, "does not answer $1 on its PostgreSQL port",
 	"Check the firewall, \"listen_addresses\" and \"pgraft.postgres_address\" of $N." CHECK_AGAIN},
 	[PGRAFT_LOGIN_PACKETS] = {AT_EITHER, "loses large packets on the network path to $1, so replication would stop",
-		"Compare the MTU of $N (\"ip link\") with that of the network, tunnels included, and let firewalls pass "
+		"Compare the MTU at both ends (\"ip link\") with that of the network, tunnels included, and let firewalls pass "
 	"ICMP \"fragmentation needed\".  \"tracepath\" to the other member shows the path's MTU." CHECK_AGAIN},
 	[PGRAFT_LOGIN_PASSWORD] = {AT_CLIENT, "cannot log in to $1, because its password is wrong or missing",
-		"Write the password of role $1 into the password file that \"primary_conninfo\" names on $N, with mode 0600.  "
-	"To set a new one, run \"" AS_PGRAFTCTL "ALTER ROLE $1 PASSWORD '...'\" on the primary." CHECK_AGAIN},
+		"On $N, remove the password file that \"primary_conninfo\" names, and repeat the \"pgraftctl join\" that created "
+	"the member.  That keeps its data.  Or write the password of role $1 into that file." CHECK_AGAIN},
 	[PGRAFT_LOGIN_EXPIRED] = {AT_CLIENT, "cannot log in to $1, because its password has expired",
 	"Run \"" AS_PGRAFTCTL "ALTER ROLE $1 VALID UNTIL 'infinity'\" on the primary."},
 	[PGRAFT_LOGIN_GROUP] = {AT_CLIENT, "cannot log in to $1, because its role does not belong to \"pgraft_replication\"",
@@ -146,13 +146,20 @@ explain(HealthContext *context, PgraftLoginCause cause, int member, uint32 other
 		is_own |= (explanation->side != AT_CLIENT && other == context->self && id == own->member) ||
 			(explanation->side != AT_SERVER && id == context->self && other == own->member);
 	}
+
+	/* equal findings have one line in the summary */
+	if (cause == PGRAFT_LOGIN_RULE && pg_popcount32(others) == Max(context->document.n_members - 1, 2))
+	{
+		names.data = "the other members";
+		is_own = false;
+	}
 	finding->detail = pgraft_health_expand(explanation->detail, id, (const char *const[3]) {names.data});
 	if (is_own && own->cause == cause && own->message[0] != '\0')
 		finding->detail = psprintf("%s (%s)", finding->detail, own->message);
 	finding->hint = explanation->hint != NULL ?
 		pgraft_health_expand(explanation->hint, id, (const char *const[3]) {role_of(name)}) :
-		psprintf("%s  If an earlier line of \"pg_hba.conf\" on %s rejects the login or asks for something else, "
-				 "remove it, and run \"SELECT pg_reload_conf()\" there.", pgraft_admit_members_hint(), name);
+		psprintf("%s  If an earlier line of \"pg_hba.conf\" on that member rejects the login or asks for something else, "
+				 "remove it, and run \"SELECT pg_reload_conf()\" there.", pgraft_admit_members_hint());
 }
 
 /* Returns the quoted role of a member.  Without roles of pgraftctl, all are assumed to log in as this one. */

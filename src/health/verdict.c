@@ -123,7 +123,7 @@ judge_missing_primary(HealthContext *context, const char *primary)
 				 psprintf("%s, the primary, does not answer %s", primary, pgraft_member_name(context->self)));
 }
 
-/* Adds what another failure would cost, unless that is a cause in the list, or a pause makes it moot. */
+/* Adds what another failure would cost, unless that is a cause in the list, or may be untrue. */
 static void
 add_margin(HealthContext *context)
 {
@@ -131,7 +131,8 @@ add_margin(HealthContext *context)
 	PgraftHealth *health = context->health;
 	const PgraftHealthRow *tolerance = pgraft_health_row(health, checks[0]);
 
-	if (tolerance != NULL && tolerance->findings == NIL && !context->document.paused)
+	if (tolerance != NULL && tolerance->findings == NIL && !context->document.paused &&
+		worst_of(context, "fitness") == NULL)
 		health->verdict = psprintf("%s  %s", health->verdict, tolerance->detail);
 	for (size_t i = 0; i < lengthof(checks); i++)
 	{

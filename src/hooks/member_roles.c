@@ -116,7 +116,12 @@ after_transaction(XactEvent event, void *arg)
 		return;
 	}
 	if (event == XACT_EVENT_COMMIT)
+	{
 		pgraft_record_changed_login_roles(&roles);
+
+		/* the fitness probe reads this member's role again */
+		pg_atomic_fetch_or_u64(&pgraft_ha_shared->fitness.changes, PGRAFT_CHANGE_BIT(InvalidOid));
+	}
 	roles_changed = false;
 }
 

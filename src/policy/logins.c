@@ -27,7 +27,6 @@
 #define FIRST_PAUSE_MS 4000
 #define LAST_PAUSE_MS 60000
 #define CALM_MS 600000
-#define SMALL_BYTES 512			/* any network carries such a packet */
 
 static PgraftLoginCause cause_of_refusal(const PgraftFailedLogin *login, const PgraftLoginRole *role);
 static PgraftLoginCause cause_of_stall(const PgraftFailedLogin *login);
@@ -76,11 +75,14 @@ cause_of_refusal(const PgraftFailedLogin *login, const PgraftLoginRole *role)
 	return PGRAFT_LOGIN_OTHER;
 }
 
-/* Tells lost packets from a slow server, whose kernel still acknowledges all that it gets. */
+/*
+ * Tells lost packets from a slow server, whose kernel still acknowledges all that it gets.  The
+ * acknowledgement of a small packet can be lost with a large answer.
+ */
 static PgraftLoginCause
 cause_of_stall(const PgraftFailedLogin *login)
 {
-	if (login->has_gap || (login->is_answered && login->unacknowledged > SMALL_BYTES))
+	if (login->has_gap || (login->is_answered && login->unacknowledged > 0))
 		return PGRAFT_LOGIN_PACKETS;
 	return !login->is_connected || login->unacknowledged > 0 ? PGRAFT_LOGIN_PORT : PGRAFT_LOGIN_UNKNOWN;
 }

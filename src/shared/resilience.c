@@ -104,6 +104,30 @@ pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *memb
 	return answers_pings;
 }
 
+/* Returns how many standbys may fail before commits wait.  One that needs a repair confirms nothing. */
+static int
+count_spare_standbys(const PgraftStatus *status, const PgraftMembers *members,
+					 const PgraftHaDocument *document)
+{
+	int			configured = 0;
+	int			usable = 0;
+
+	for (int i = 0; i < members->n_members; i++)
+	{
+		const PgraftMemberStatus *member = &members->members[i];
+		const PgraftHaMember *data = pgraft_ha_known_member(document, member->member.id);
+
+		if (data == NULL || member->member.role != RAFT_VOTER ||
+			!pgraft_ha_is_regular_standby(document, data))
+			continue;
+		configured++;
+		usable += pgraft_member_answers(status, member) && data->state != PGRAFT_HA_MEMBER_REWIND &&
+			data->state != PGRAFT_HA_MEMBER_RECLONE;
+	}
+	return document->phase != PGRAFT_HA_STEADY || document->mode == PGRAFT_HA_ASYNC || pgraft_commit_alone ||
+		configured < 2 ? RAFT_MAX_MEMBERS : Max(usable - 1, 0);
+}
+
 int
 pgraft_count_spare_members(const PgraftStatus *status, const PgraftMembers *members,
 						   PgraftHaDocument *document)
@@ -127,5 +151,5 @@ pgraft_count_spare_members(const PgraftStatus *status, const PgraftMembers *memb
 	spare = voters - (status->num_voters / 2 + 1);
 	if (document->phase != PGRAFT_HA_NONE)
 		spare = Min(spare, pgraft_ha_spare_members(document, alive, n_alive));
-	return spare;
+	return Min(spare, count_spare_standbys(status, members, document));
 }

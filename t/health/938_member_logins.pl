@@ -47,7 +47,7 @@ my $saved;
 # statement in the hint is the cure.
 my @faults = (
 	{
-		name => 'a rule', cause => qr/node2 refuses the replication logins of node\d.*pg_hba\.conf/, found => 1,
+		name => 'a rule', cause => qr/node2 refuses the replication logins of (?:node\d|the other members).*pg_hba\.conf/, found => 1,
 		break => sub { rewrite(data_file(2, 'pg_hba.conf'), sub { "host replication all all reject\n$_" }); reload(2) },
 		repair => sub { rewrite(data_file(2, 'pg_hba.conf'), sub { $saved }) }
 	},
@@ -63,6 +63,13 @@ my @faults = (
 	{
 		name => 'a revoked group', cause => qr/node3 cannot log in to .*node2, because its role does not belong/, found => 1,
 		break => sub { change_role('REVOKE pgraft_replication FROM pgraft_node3') }
+	},
+	{
+		name => "the primary's own group", cause => qr/node1 cannot log in to .*node2.*because its role does not belong/, found => 1,
+		break => sub {
+			change_role('REVOKE pgraft_replication FROM pgraft_node1');
+			$cluster->eventually_is(1, $CODES, 'logins_refused', 'a change of a role is checked without a switchover');
+		}
 	},
 	{
 		name => 'a revoked privilege', cause => qr/node3 cannot log in to .*node2, because its role .* lacks/, found => 1,

@@ -33,7 +33,7 @@ create_databases();
 # primary's hint refers to that of the standby.  {restore} undoes the part of the drift that is no defect.
 my @drifts = (
 	{
-		name => 'a template of pg_hba.conf', code => 'logins_refused', cause => qr/refuses the replication logins of node\d.*pg_hba\.conf/,
+		name => 'a template of pg_hba.conf', code => 'logins_refused', cause => qr/refuses the replication logins of (?:node\d|the other members).*pg_hba\.conf/,
 		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/^.*\+pgraft_replication.*\n//gmr }) },
 		command => qr/Run "(pgraftctl hba add [^"]+)"/
 	},
@@ -44,7 +44,7 @@ my @drifts = (
 		command => qr/Run "(pgraftctl hba add [^"]+)"/
 	},
 	{
-		name => 'a rule that rejects all', code => 'logins_refused', cause => qr/refuses the replication logins of node\d/,
+		name => 'a rule that rejects all', code => 'logins_refused', cause => qr/refuses the replication logins of (?:node\d|the other members)/,
 		drift => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { "host all all 0.0.0.0/0 reject\n$_" }) },
 		repair => sub { edit(data_file($_[0], 'pg_hba.conf'), sub { s/.*\n//r }) },
 		command => qr/If an earlier line .*"(SELECT pg_reload_conf\(\))"/

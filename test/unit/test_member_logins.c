@@ -47,7 +47,7 @@ test_causes(void)
 		{{.has_stalled = true}, {0}, PGRAFT_LOGIN_PORT, "the handshake is dropped"},
 		{{.has_stalled = true, .is_connected = true, .unacknowledged = 8}, {0}, PGRAFT_LOGIN_PORT, "only the handshake passes"},
 		{{.has_stalled = true, .is_connected = true, .unacknowledged = 9000}, {0}, PGRAFT_LOGIN_PORT, "the same without TLS"},
-		{{.has_stalled = true, .is_connected = true, .is_answered = true, .unacknowledged = 1500}, {0}, PGRAFT_LOGIN_PACKETS, "small packets pass"},
+		{{.has_stalled = true, .is_connected = true, .is_answered = true, .unacknowledged = 292}, {0}, PGRAFT_LOGIN_PACKETS, "small packets pass"},
 		{{.has_stalled = true, .is_connected = true, .has_gap = true}, {0}, PGRAFT_LOGIN_PACKETS, "the last packet passes"},
 		{{.has_stalled = true, .is_connected = true, .is_answered = true}, {0}, PGRAFT_LOGIN_UNKNOWN, "the server is slow"}
 	};
