@@ -80,6 +80,8 @@ sub lose_promotion
 		sub { ($cluster->ask($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost") // '') =~ /^(reclone|rewind|streaming)$/ });
 	is($cluster->query($new, "SELECT state FROM pgraft_ha_members() WHERE node_id = $lost"), 'rewind',
 		"$what: the lost primary needs a rewind, and no clone");
+	is($cluster->query($new, q{SELECT code FROM pgraft_health WHERE check_name = 'fault tolerance'}), 'no_spare_member',
+		"$what: until then, the cluster cannot lose its other standby");
 	$cluster->wait_stable(repair => 1);
 	$cluster->wait_writes($writers[0], 20);
 	return;
