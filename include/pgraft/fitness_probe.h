@@ -56,6 +56,7 @@ typedef struct PgraftProbeOrder
 	Oid			listed_until;	/* without a database: list the later ones */
 	uint32		logins;			/* and log in to the members at these
 								 * positions */
+	bool		tests_rewind;	/* also to its database */
 	bool		checks_sort_order;	/* and all else that release 1.6 does not */
 	bool		has_other_char; /* than the server that built the indexes */
 } PgraftProbeOrder;
@@ -100,7 +101,7 @@ extern void pgraft_copy_ascii(char *to, const char *from, size_t size);
 extern uint32 pgraft_read_own_role(void);
 
 /* Then logs in to the members at these positions of the document, and fills one result for each. */
-extern void pgraft_try_logins(uint32 positions, PgraftLoginResult *results);
+extern void pgraft_try_logins(uint32 positions, bool tests_rewind, PgraftLoginResult *results);
 
 /* Calls a function, and rolls its effects back.  Returns its error, or raises one that proves nothing. */
 extern ErrorData *pgraft_attempt(void (*function) (void *), void *argument);

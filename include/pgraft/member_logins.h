@@ -96,6 +96,8 @@ typedef struct PgraftLoginPlan
 	raft_time	pause;			/* after the last failure */
 	PgraftLoginCause cause;
 	bool		is_suspect;		/* one attempt has found another cause */
+	bool		is_routine;		/* the next attempt follows a success, and
+								 * nothing has changed */
 	bool		is_awaited;		/* by a switchover */
 } PgraftLoginPlan;
 

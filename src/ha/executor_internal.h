@@ -47,8 +47,8 @@ extern void pgraft_ha_act_as_primary(const PgraftRoleAction *action, PgraftRoleI
 /* Returns whether a login to another member is due.  `is_new_check` is true once for each check. */
 extern bool pgraft_ha_plan_logins(const PgraftHaDocument *document, bool is_new_check, raft_time now);
 
-/* Returns the positions in the document of the members to which a probe must log in now. */
-extern uint32 pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time now);
+/* Returns the positions in the document of the members to which a probe must log in now, and how. */
+extern uint32 pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time now, bool *tests_rewind);
 
 /* Takes the result of that probe, which is NULL if it was inconclusive. */
 extern void pgraft_ha_end_logins(const PgraftProbeResult *result, raft_time now);

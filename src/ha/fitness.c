@@ -316,7 +316,8 @@ start_probe(Subject *subject, raft_time now)
 	/* a probe of an earlier "pgraft ha" may still answer */
 	order.serial = Max(order.serial + 1, (uint32) now);
 	order.database = subject->database;
-	order.logins = OidIsValid(order.database) ? 0 : pgraft_ha_begin_logins(&pgraft_ha_turn.document, now);
+	order.logins = OidIsValid(order.database) ? 0 :
+		pgraft_ha_begin_logins(&pgraft_ha_turn.document, now, &order.tests_rewind);
 	memset(&worker, 0, sizeof(worker));
 	worker.bgw_flags = BGWORKER_SHMEM_ACCESS | BGWORKER_BACKEND_DATABASE_CONNECTION;
 	worker.bgw_start_time = BgWorkerStart_ConsistentState;

@@ -91,7 +91,7 @@ pgraft_fitness_probe_main(Datum main_arg)
 		pgraft_check_archiver(DEFECTS(PGRAFT_CODE_ARCHIVER_UNUSABLE));
 	}
 	AbortCurrentTransaction();
-	pgraft_try_logins(order.logins, result.logins);
+	pgraft_try_logins(order.logins, order.tests_rewind, result.logins);
 	pgraft_end_probe();
 	publish();
 }

@@ -3,7 +3,7 @@
  * login_probe.c
  *	  Logs in to other members, to all at once, and observes how each login ends (member_logins.h).
  *
- * Runs in the fitness probe.  The first login is the walreceiver's.  A role of pgraftctl then also logs in to
+ * Runs in the fitness probe.  The first login is the walreceiver's.  A role of pgraftctl may then log in to
  * the database that a rewind uses.  Both are replication connections, which take none of max_connections.
  * Spaces after the options fill the startup packet, and the server answers in kind (login_answer.c).
  *
@@ -55,6 +55,7 @@ typedef struct Attempt
 	PgraftFailedLogin seen;
 	raft_time	moved_at;
 	short		awaits;			/* events of poll() */
+	bool		tests_rewind;
 	bool		is_complete;
 	bool		is_spoiled;		/* by a filler */
 } Attempt;
@@ -97,7 +98,7 @@ pgraft_read_own_role(void)
 }
 
 void
-pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
+pgraft_try_logins(uint32 positions, bool tests_rewind, PgraftLoginResult *results)
 {
 	PgraftHaDocument *document;
 	Attempt		attempts[PGRAFT_HA_MAX_MEMBERS] = {0};
@@ -116,6 +117,7 @@ pgraft_try_logins(uint32 positions, PgraftLoginResult *results)
 			continue;
 		attempts[n].server = &document->members[i];
 		attempts[n].result = &results[n];
+		attempts[n].tests_rewind = tests_rewind;
 		results[n].member = document->members[i].id;
 		begin_login(&attempts[n++], false);
 	}
@@ -290,8 +292,8 @@ send_filler(Attempt *attempt)
 static void
 end_login(Attempt *attempt, PgraftLoginCause cause)
 {
-	bool		continues = cause == PGRAFT_LOGIN_WORKS && !attempt->seen.is_for_rewind &&
-		PGRAFT_IS_OWN_ROLE(PQuser(attempt->connection));
+	bool		continues = cause == PGRAFT_LOGIN_WORKS && attempt->tests_rewind &&
+		!attempt->seen.is_for_rewind && PGRAFT_IS_OWN_ROLE(PQuser(attempt->connection));
 
 	attempt->result->cause = cause;
 	PQfinish(attempt->connection);

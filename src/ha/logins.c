@@ -159,16 +159,18 @@ hash_circumstances(const PgraftHaDocument *document, const PgraftHaMember *membe
 }
 
 uint32
-pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time now)
+pgraft_ha_begin_logins(const PgraftHaDocument *document, raft_time now, bool *tests_rewind)
 {
 	uint32		positions = 0;
 
+	*tests_rewind = false;
 	for (int i = 0; i < document->n_members; i++)
 	{
 		Server	   *server = find_server(document->members[i].id);
 
 		if (server == NULL || !server->is_due)
 			continue;
+		*tests_rewind |= !server->plan.is_routine;
 		pgraft_login_begin(&server->plan, now);
 		server->is_due = false;
 		server->is_tried = true;

@@ -7,7 +7,7 @@
  *	the circumstances have changed	at once, but at most every three seconds
  *	after a new kind of failure		after half a second, because it counts only if it recurs
  *	after a failure or no result	after 4 s, then twice as late each time, up to a minute
- *	after a success					after ten minutes
+ *	after a success					after ten minutes, without the login for a rewind
  *
  * A stalled login counts at once: the kernel has already repeated its packets for seconds.
  *
@@ -95,6 +95,7 @@ pgraft_login_is_due(PgraftLoginPlan *plan, uint64 circumstances, bool is_checked
 		plan->due_at = now + delay;
 	else if (circumstances != plan->circumstances)
 		plan->due_at = Min(plan->due_at, Max(now + delay, plan->tried_at + CHANGES_MS));
+	plan->is_routine = plan->is_routine && circumstances == plan->circumstances && !is_checked;
 	plan->circumstances = circumstances;
 	if (is_checked)
 	{
@@ -110,6 +111,7 @@ pgraft_login_begin(PgraftLoginPlan *plan, raft_time now)
 {
 	plan->tried_at = now;
 	plan->due_at = now + CALM_MS;
+	plan->is_routine = true;
 }
 
 void
@@ -117,6 +119,7 @@ pgraft_login_end(PgraftLoginPlan *plan, PgraftLoginCause cause, bool has_stalled
 {
 	bool		is_outdated = plan->due_at <= now;
 
+	plan->is_routine = plan->is_routine && cause == PGRAFT_LOGIN_WORKS;
 	plan->is_suspect = cause != plan->cause && cause != PGRAFT_LOGIN_WORKS && cause != PGRAFT_LOGIN_UNKNOWN &&
 		!has_stalled && !plan->is_suspect;
 	if (plan->is_suspect)

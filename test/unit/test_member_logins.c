@@ -125,6 +125,19 @@ test_plan(void)
 }
 
 static void
+test_routine(void)
+{
+	PgraftLoginPlan plan = {0};
+	raft_time	now = START;
+
+	(void) attempt(&plan, &now, 1, PGRAFT_LOGIN_WORKS);
+	ok(pgraft_login_is_due(&plan, 1, false, 0, now += 10 * MINUTE) && plan.is_routine, "a repeated login is routine");
+	ok(pgraft_login_is_due(&plan, 2, false, 0, now) && !plan.is_routine, "one after a change is not");
+	(void) attempt(&plan, &now, 2, PGRAFT_LOGIN_UNKNOWN);
+	ok(!plan.is_routine, "nor is one after no result");
+}
+
+static void
 test_switchover(void)
 {
 	PgraftLoginPlan plan = {0};
@@ -146,6 +159,7 @@ main(void)
 	test_causes();
 	test_report();
 	test_plan();
+	test_routine();
 	test_switchover();
 	return tap_done();
 }
