@@ -52,6 +52,9 @@ typedef struct PgraftRoom
  */
 extern bool pgraft_measure_room(const char *directory, PgraftRoom *room);
 
+/* Does the same without quotas, in one system call. */
+extern bool pgraft_measure_disk(const char *directory, PgraftRoom *room);
+
 /* Returns whether there is room for so many bytes, and for a new file. */
 extern bool pgraft_room_takes(const PgraftRoom *room, uint64 bytes);
 

@@ -79,6 +79,18 @@ pgraft_measure_room(const char *directory, PgraftRoom *room)
 }
 
 bool
+pgraft_measure_disk(const char *directory, PgraftRoom *room)
+{
+	struct statvfs disk;
+
+	*room = (PgraftRoom) {.free_bytes = PGRAFT_UNLIMITED, .free_inodes = PGRAFT_UNLIMITED};
+	if (statvfs(directory, &disk) != 0)
+		return false;
+	count_disk(room, &disk);
+	return true;
+}
+
+bool
 pgraft_room_takes(const PgraftRoom *room, uint64 bytes)
 {
 	return room->free_bytes >= bytes && room->free_inodes > 0;

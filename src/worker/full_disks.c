@@ -27,16 +27,17 @@
 #define FULL_BYTES (1024 * 1024)
 #define TRIAL_FILE "pgsql_tmp.pgraft_trial" /* base backups skip such names */
 
-static bool is_full(const char *directory, bool tries_write);
+static bool is_full(const char *directory, bool counts_quotas, bool tries_write);
 static bool refuses_write(const char *directory);
 
 bool
-pgraft_has_full_disk(void)
+pgraft_has_full_disk(bool counts_quotas)
 {
 	static bool was_refused = false;
 	bool		tries_write = pg_atomic_exchange_u32(&pgraft_ha_shared->lacked_space, 0) != 0 || was_refused;
 	DIR		   *directory = opendir("pg_tblspc");
-	bool		full = is_full("base", tries_write) || is_full("pg_wal", tries_write);
+	bool		full = is_full("base", counts_quotas, tries_write) ||
+		is_full("pg_wal", counts_quotas, tries_write);
 	const struct dirent *entry;
 
 	while (directory != NULL && (entry = readdir(directory)) != NULL)
@@ -44,7 +45,7 @@ pgraft_has_full_disk(void)
 		char		path[MAXPGPATH];
 
 		snprintf(path, sizeof(path), "pg_tblspc/%s", entry->d_name);
-		full = full || (entry->d_name[0] != '.' && is_full(path, tries_write));
+		full = full || (entry->d_name[0] != '.' && is_full(path, counts_quotas, tries_write));
 	}
 	if (directory != NULL)
 		closedir(directory);
@@ -53,17 +54,18 @@ pgraft_has_full_disk(void)
 }
 
 bool
-pgraft_disk_is_full(const char *directory)
+pgraft_disk_is_full(const char *directory, bool counts_quotas)
 {
 	PgraftRoom	room;
 
-	return pgraft_measure_room(directory, &room) && !pgraft_room_takes(&room, FULL_BYTES);
+	return (counts_quotas ? pgraft_measure_room : pgraft_measure_disk) (directory, &room) &&
+		!pgraft_room_takes(&room, FULL_BYTES);
 }
 
 static bool
-is_full(const char *directory, bool tries_write)
+is_full(const char *directory, bool counts_quotas, bool tries_write)
 {
-	return pgraft_disk_is_full(directory) || (tries_write && refuses_write(directory));
+	return pgraft_disk_is_full(directory, counts_quotas) || (tries_write && refuses_write(directory));
 }
 
 /* Returns whether a new file of FULL_BYTES fails for lack of space.  NFS reports that at the close. */

@@ -1120,10 +1120,10 @@ extern void pgraft_prober_hurry(bool hurry);
 /* ---- full_disks.c ---- */
 
 /* Returns whether a disk of the data, the WAL or a tablespace is full.  Only one thread may call it. */
-extern bool pgraft_has_full_disk(void);
+extern bool pgraft_has_full_disk(bool counts_quotas);
 
 /* Returns whether a directory is known to have less than a megabyte left, or no inode. */
-extern bool pgraft_disk_is_full(const char *directory);
+extern bool pgraft_disk_is_full(const char *directory, bool counts_quotas);
 
 /* ---- stuck_clients.c ---- */
 

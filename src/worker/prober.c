@@ -38,6 +38,7 @@
 
 #define CALM_MS 2000			/* between two rounds */
 #define ALARMED_MS 200
+#define QUOTA_ROUNDS 5			/* reading quotas takes many system calls */
 #define LEAST_WAIT_MS 500		/* for an answer; longer with a long election
 								 * timeout */
 #define RESOLVE_MS 30000		/* a host name is looked up again */
@@ -189,12 +190,14 @@ static void *
 run(void *arg)
 {
 	static Probe probes[RAFT_MAX_MEMBERS];
+	unsigned int rounds = 0;
 
 	pthread_mutex_lock(&lock);
 	for (;;)
 	{
 		raft_time	began = pgraft_monotonic_ms();
 		struct timespec until;
+		bool		counts_quotas = full_since != 0 || consensus_disk_is_full || rounds++ % QUOTA_ROUNDS == 0;
 		bool		full;
 		bool		consensus_full;
 		int			i;
@@ -202,8 +205,8 @@ run(void *arg)
 		for (i = 0; i < RAFT_MAX_MEMBERS; i++)
 			probes[i].target = targets[i];
 		pthread_mutex_unlock(&lock);
-		full = pgraft_ha_mode && pgraft_has_full_disk();
-		consensus_full = pgraft_ha_mode && pgraft_disk_is_full(consensus_directory);
+		full = pgraft_ha_mode && pgraft_has_full_disk(counts_quotas);
+		consensus_full = pgraft_ha_mode && pgraft_disk_is_full(consensus_directory, counts_quotas);
 		run_round(probes, Max(LEAST_WAIT_MS, pgraft_election_timeout / 2));
 		pthread_mutex_lock(&lock);
 		full_since = !full ? 0 : full_since != 0 ? full_since : began;
