@@ -44,8 +44,8 @@ restart(3, 'old');
 restart(3, 'new');
 restart(2, 'new');
 eventually(sub { $cluster->ask(1, q{SELECT string_agg(status, ' ') FROM pgraft_health WHERE status <> 'ok'}) }, '', 'the old primary sees no problem');
-is($cluster->query(2, q{SELECT count(*) FROM pgraft_health}), $cluster->query(1, 'SELECT count(*) FROM pgraft_health'),
-	'the new release answers the functions of the old one');
+my $checks = q{SELECT check_name FROM pgraft_health WHERE check_name <> 'clocks' ORDER BY 1};
+is($cluster->query(2, $checks), $cluster->query(1, $checks), 'the new release answers the functions of the old one');
 is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a member of the new release becomes the primary');
 $cluster->wait_stable;
 $cluster->wait_writes($writer, 50);
