@@ -22,6 +22,7 @@ static bool others_may_have_majority(const HealthContext *context);
 static void judge_working_primary(HealthContext *context, const char *primary);
 static void judge_missing_primary(HealthContext *context, const char *primary);
 static void add_margin(HealthContext *context);
+static bool has_defect(const HealthContext *context);
 static bool has_stopped(const HealthContext *context, uint32 member);
 static const PgraftFinding *worst_of(const HealthContext *context, const char *check);
 static void conclude(HealthContext *context, PgraftWrites writes, const char *reason);
@@ -132,7 +133,7 @@ add_margin(HealthContext *context)
 	const PgraftHealthRow *tolerance = pgraft_health_row(health, checks[0]);
 
 	if (tolerance != NULL && tolerance->findings == NIL && !context->document.paused &&
-		worst_of(context, "fitness") == NULL)
+		!has_defect(context))
 		health->verdict = psprintf("%s  %s", health->verdict, tolerance->detail);
 	for (size_t i = 0; i < lengthof(checks); i++)
 	{
@@ -141,6 +142,21 @@ add_margin(HealthContext *context)
 		if (finding != NULL && pgraft_cause_of(health, finding) != finding)
 			health->verdict = psprintf("%s  %s", health->verdict, finding->detail);
 	}
+}
+
+/* Returns whether a member could not serve as the primary, or locks another one out. */
+static bool
+has_defect(const HealthContext *context)
+{
+	const PgraftHealthRow *row = pgraft_health_row(context->health, "fitness");
+	ListCell   *cell;
+
+	foreach(cell, row != NULL ? row->findings : NIL)
+	{
+		if (pgraft_defect_kind(((PgraftFinding *) lfirst(cell))->rule->code) >= 0)
+			return true;
+	}
+	return false;
 }
 
 /* Returns whether a member's process is known to have ended. */
