@@ -121,8 +121,11 @@ count_spare_standbys(const PgraftStatus *status, const PgraftMembers *members,
 			!pgraft_ha_is_regular_standby(document, data))
 			continue;
 		configured++;
-		usable += pgraft_member_answers(status, member) && data->state != PGRAFT_HA_MEMBER_REWIND &&
-			data->state != PGRAFT_HA_MEMBER_RECLONE;
+
+		/* one that an upgrade has kept on purpose must fire no alert */
+		usable += pgraft_member_answers(status, member) &&
+			(data->is_kept ||
+			 (data->state != PGRAFT_HA_MEMBER_REWIND && data->state != PGRAFT_HA_MEMBER_RECLONE));
 	}
 	return document->phase != PGRAFT_HA_STEADY || document->mode == PGRAFT_HA_ASYNC || pgraft_commit_alone ||
 		configured < 2 ? RAFT_MAX_MEMBERS : Max(usable - 1, 0);
