@@ -27,6 +27,7 @@
 #include "cluster/cluster.h"
 #include "config/config.h"
 #include "control/control.h"
+#include "drill/drill.h"
 #include "dump/dump.h"
 #include "kv/kv.h"
 #include "provision/provision.h"
@@ -110,6 +111,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_pause,
 	&ctl_cmd_resume,
 	&ctl_cmd_commit_alone,
+	&ctl_cmd_drill,
 	&ctl_cmd_restart,
 	&ctl_cmd_reinit,
 	&ctl_cmd_maintenance,

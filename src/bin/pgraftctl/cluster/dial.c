@@ -86,6 +86,16 @@ ctl_begin_connection(const char *complete)
 	return connection;
 }
 
+PGconn *
+ctl_connect_as_application(const char *conninfo)
+{
+	PGconn	   *connection = PQconnectdb(conninfo);
+
+	if (connection == NULL)
+		pg_fatal("out of memory");
+	return connection;
+}
+
 void
 ctl_dial_next(CtlDial *dial, const char *login, const char *endpoint)
 {

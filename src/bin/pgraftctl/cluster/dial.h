@@ -26,6 +26,12 @@ typedef struct CtlDial
 
 /* ---- dial.c ---- */
 
+/*
+ * Connects as an application does: by the string alone, without a deadline of ours or session settings.
+ * It blocks, and never returns NULL.
+ */
+extern PGconn *ctl_connect_as_application(const char *conninfo);
+
 /* Adds a server that the command may try next. */
 extern void ctl_dial_next(CtlDial *dial, const char *login, const char *endpoint);
 

@@ -124,7 +124,7 @@ ctl_read_process(pid_t pid, CtlProcess *process)
 	char		line[512];
 	const char *rest;
 	unsigned int flags;
-	unsigned long long ticks[4];
+	unsigned long long ticks[5];
 
 	if (file == NULL)
 		return false;
@@ -132,9 +132,11 @@ ctl_read_process(pid_t pid, CtlProcess *process)
 	/* the name in parentheses may have any character */
 	rest = fgets(line, sizeof(line), file) != NULL ? strrchr(line, ')') : NULL;
 	fclose(file);
-	if (rest == NULL || sscanf(rest, ") %c %d %*d %*d %*d %*d %u %*u %*u %*u %*u %llu %llu %llu %llu", &process->state,
-							   &process->parent, &flags, &ticks[0], &ticks[1], &ticks[2], &ticks[3]) != 7)
+	if (rest == NULL ||
+		sscanf(rest, ") %c %d %*d %*d %*d %*d %u %*u %*u %*u %*u %llu %llu %llu %llu %*d %*d %*d %*d %llu",
+			   &process->state, &process->parent, &flags, &ticks[0], &ticks[1], &ticks[2], &ticks[3], &ticks[4]) != 8)
 		return false;
+	process->started = ticks[4];
 	process->cpu_ms = (ticks[0] + ticks[1] + ticks[2] + ticks[3]) * 1000 / sysconf(_SC_CLK_TCK);
 	process->only_forked = (flags & PF_FORKNOEXEC) != 0;
 	return true;

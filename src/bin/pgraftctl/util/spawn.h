@@ -218,6 +218,7 @@ typedef struct CtlProcess
 	pid_t		parent;
 	bool		only_forked;	/* it has executed no program since its fork */
 	uint64		cpu_ms;			/* with that of its collected children */
+	uint64		started;		/* in clock ticks since the boot */
 } CtlProcess;
 
 /* What processes have done so far. */
