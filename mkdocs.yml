@@ -82,6 +82,7 @@ nav:
   - Operate:
       - Troubleshooting: operate/troubleshooting.md
       - Switchover and maintenance: operate/maintenance.md
+      - The failover drill: operate/drill.md
       - Supervision: operate/supervision.md
       - Configuration: operate/configuration.md
       - Client authentication: operate/hba.md
