@@ -99,7 +99,7 @@ HA_SIM_OBJS = $(patsubst test/ha_sim/%.c,$(BUILD)/ha_sim/%.o,$(call sources,test
 HA_SIM = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_sim)
 # the same, but it prints the steps for test/document/recordings
 HA_RECORDER = $(if $(HA_SIM_OBJS),$(BUILD)/sim/pgraft_ha_recorder)
-# a client that tests, demo and benchmarks share, and that of the torture test
+# a client that tests and benchmarks share, and that of the torture test
 WRITER = $(BUILD)/bench/writer
 LINK_DELAY = $(BUILD)/bench/link_delay
 SESSION = $(BUILD)/bench/session
@@ -638,7 +638,7 @@ torture: all $(WRITER) $(SESSION) $(LINK_DELAY) $(PRELOADS) $(HISTORY_CHECK) $(T
 test-run:
 	@$(MAKE) --no-print-directory -s -j$$(nproc) build-tests
 	@$(RUN_TESTS) $(RUN)
-demo-run: all $(WRITER)
+demo-run: all
 	@PG_CONFIG="$(PG_CONFIG)" scripts/demo
 
 $(BUILD)/bench/lib/%.o: bench/lib/%.c

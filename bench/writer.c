@@ -8,7 +8,7 @@
  *		writer --output FILE --prefix TEXT [--log-every N] [--pause MS]
  *			   [--seconds N] [--table NAME] [--connect-timeout MS]
  *			   [--answer-timeout MS] [--first-answer-timeout MS] [--retry-pause MS]
- *			   [--avoid MS] [--by-port] CONNINFO...
+ *			   [--avoid MS] CONNINFO...
  *
  * With --table it inserts rows (name text, value bigint) into that table
  * instead of writing to pgraft's own store.
@@ -32,8 +32,7 @@
  *		value	the value put; for log the index answered (0 if none)
  *		start	microseconds since 1970 when the statement was sent
  *		end		the same when its outcome was known
- *		server	position in the list of servers, from 0; with --by-port the port of
- *				the one that answered, for a connection string with several hosts
+ *		server	position in the list of servers, from 0
  *		state	SQLSTATE, 00000 for ack, 08006 for a broken connection
  *
  * Copyright (c) 2026, pgraft contributors
@@ -69,7 +68,6 @@ typedef struct Options
 	long		retry_pause_ms;
 	long		avoid_ms;
 	const char *table;			/* NULL = pgraft's own store */
-	bool		by_port;
 	int			n_servers;
 	char	  **servers;
 	long	   *avoided_until_us;	/* by server */
@@ -161,7 +159,7 @@ main(int argc, char **argv)
 		snprintf(statement.value, sizeof(statement.value), "%ld",
 				 statement.kind == KIND_LOG ? 0 : number);
 		run_statement(connection, &options, timeout_ms, &statement);
-		record(fd, &statement, options.by_port ? (int) parse_number(PQport(connection)) : server);
+		record(fd, &statement, server);
 		if (statement.outcome != OUTCOME_ACK)
 		{
 			PQfinish(connection);
@@ -198,7 +196,6 @@ parse_options(int argc, char **argv, Options *options)
 		{"first-answer-timeout", required_argument, NULL, 'f'},
 		{"retry-pause", required_argument, NULL, 'r'},
 		{"avoid", required_argument, NULL, 'v'},
-		{"by-port", no_argument, NULL, 'b'},
 		{NULL, 0, NULL, 0}
 	};
 	int			option;
@@ -244,9 +241,6 @@ parse_options(int argc, char **argv, Options *options)
 			case 'v':
 				options->avoid_ms = parse_number(optarg);
 				break;
-			case 'b':
-				options->by_port = true;
-				break;
 			default:
 				usage();
 		}
@@ -283,7 +277,7 @@ usage(void)
 {
 	fprintf(stderr, "usage: writer --output FILE --prefix TEXT [--log-every N] [--pause MS] [--seconds N]"
 			" [--table NAME] [--connect-timeout MS] [--answer-timeout MS]"
-			" [--first-answer-timeout MS] [--retry-pause MS] [--avoid MS] [--by-port] CONNINFO...\n");
+			" [--first-answer-timeout MS] [--retry-pause MS] [--avoid MS] CONNINFO...\n");
 	exit(2);
 }
 

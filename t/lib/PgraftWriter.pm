@@ -12,7 +12,7 @@ use POSIX ();
 
 # Options: program, file (of the record), prefix (of its keys), options (list for
 # the program), servers (list of [id, connection string], in the order of trial);
-# or, with the program's option --by-port, string (a connection string with several
+# or, for bench/session, string (a connection string with several
 # hosts) and ports (hash of id by port)
 sub new
 {

@@ -100,18 +100,6 @@ sub application_string
 	  . " sslmode=verify-ca sslrootcert=$self->{directory}/tls/ca.crt target_session_attrs=read-write";
 }
 
-# Starts a client that inserts into "writes" through application_string().
-sub start_application
-{
-	my ($self, $prefix) = @_;
-
-	return $self->launch_writer(
-		$prefix,
-		options => [ '--table', 'writes', '--connect-timeout', 1000, '--answer-timeout', 2000, '--by-port' ],
-		string => $self->application_string,
-		ports => { map { $self->node($_)->port => $_ } $self->ids });
-}
-
 # until the writer got $n more acknowledgements, counted from now
 sub wait_writes
 {
