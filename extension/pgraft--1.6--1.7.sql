@@ -260,3 +260,42 @@ BEGIN ATOMIC
 				AND m.node_id OPERATOR(pg_catalog.=) pg_catalog.current_setting('pgraft.node_id')::integer) r ON true;
 END;
 DROP FUNCTION pgraft_legacy_member_state(integer, text, text);
+
+CREATE TYPE pgraft_history_step AS (
+	last_epoch bigint, step integer, epoch bigint, event text, happened_at timestamptz, clock text,
+	node_id integer, name text, code text, lsn pg_lsn, duration double precision, timeout bigint, detail text);
+CREATE FUNCTION pgraft_history_step_list()
+RETURNS SETOF pgraft_history_step
+AS 'MODULE_PATHNAME', 'pgraft_sql_history_steps'
+LANGUAGE C VOLATILE PARALLEL SAFE ROWS 500;
+COMMENT ON FUNCTION pgraft_history_step_list() IS
+'Returns the rows of the view pgraft_history_steps.
+It is for internal use.
+SQLSTATE 55000: not preloaded.';
+REVOKE EXECUTE ON FUNCTION pgraft_history_step_list() FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_history_step_list() TO pgraft_monitor;
+
+CREATE VIEW pgraft_history_steps AS
+	SELECT * FROM pgraft_history_step_list();
+COMMENT ON VIEW pgraft_history_steps IS
+'The timeline of each change of primary in pgraft_history, oldest first.
+Times are from the clocks of different servers, so do not subtract them.';
+COMMENT ON COLUMN pgraft_history_steps.last_epoch IS
+'Epoch that ended the change, or its newest attempt.  All steps of one change have the same.';
+COMMENT ON COLUMN pgraft_history_steps.step IS 'Position of the step in its change, from 1.';
+COMMENT ON COLUMN pgraft_history_steps.epoch IS 'Epoch of the attempt to which the step belongs.';
+COMMENT ON COLUMN pgraft_history_steps.event IS
+'Kind of step: last_sign, evidence, report, chosen, passed_over, failed, waiting, resumed, loss or scope.';
+COMMENT ON COLUMN pgraft_history_steps.happened_at IS 'When it happened, or null if that is not recorded.';
+COMMENT ON COLUMN pgraft_history_steps.clock IS 'Name of the member whose clock gave that time, or null if unknown.';
+COMMENT ON COLUMN pgraft_history_steps.node_id IS 'Id of the member that the step is about.  For evidence, the observer.';
+COMMENT ON COLUMN pgraft_history_steps.name IS 'Name of that member.';
+COMMENT ON COLUMN pgraft_history_steps.code IS
+'For evidence, the cause.  For chosen and passed_over, the rule that decided.
+For loss: none (proven), counted, possible, not_proven or unknown.';
+COMMENT ON COLUMN pgraft_history_steps.lsn IS 'End of the WAL that the member reported.  For resumed, the start of the new timeline.';
+COMMENT ON COLUMN pgraft_history_steps.duration IS
+'Milliseconds for which the evidence was observed.  For resumed, the length of the outage.  Null if unknown.';
+COMMENT ON COLUMN pgraft_history_steps.timeout IS 'Milliseconds for which the evidence had to last, or null if no timeout applied.';
+COMMENT ON COLUMN pgraft_history_steps.detail IS 'The step as text for people.';
+GRANT SELECT ON pgraft_history_steps TO pgraft_monitor;

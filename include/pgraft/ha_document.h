@@ -53,6 +53,7 @@
 #define PGRAFT_HA_DOCUMENT_H
 
 #include "pgraft/platform.h"
+#include "pgraft/evidence.h"
 #include "pgraft/problems.h"
 #include "pgraft/raft.h"
 
@@ -147,7 +148,7 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_RESTARTED,
 	PGRAFT_HA_CAUSE_REMOVED,
 	PGRAFT_HA_CAUSE_NOT_PROMOTED,
-	/* a failover for any cause below raises the backoff */
+	/* a failover for any cause below but SHUTDOWN raises the backoff */
 	PGRAFT_HA_CAUSE_SILENT,
 	PGRAFT_HA_CAUSE_WORKER_HANGS,
 	/* the causes below are also faults */
@@ -159,11 +160,13 @@ typedef enum PgraftHaCause
 	PGRAFT_HA_CAUSE_NO_SESSIONS,
 	PGRAFT_HA_CAUSE_LOG_BLOCKED,
 	/* no fault, but a reason to resign; since PGRAFT_SINCE_LAST_STANDBY */
-	PGRAFT_HA_CAUSE_NO_STANDBYS
+	PGRAFT_HA_CAUSE_NO_STANDBYS,
+	/* like DEAD, but announced; since PGRAFT_SINCE_EVIDENCE */
+	PGRAFT_HA_CAUSE_SHUTDOWN
 } PgraftHaCause;
 
 #define PGRAFT_HA_LAST_FAULT PGRAFT_HA_CAUSE_LOG_BLOCKED
-#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_NO_STANDBYS
+#define PGRAFT_HA_LAST_CAUSE PGRAFT_HA_CAUSE_SHUTDOWN
 #define PGRAFT_HA_MAX_BACKOFF_STEPS 3
 
 /* Returns a stable code such as "disk_hangs"; "unknown" for PGRAFT_HA_CAUSE_NONE. */
@@ -323,6 +326,7 @@ typedef struct PgraftHaEpoch
 	uint32		saved_member;	/* its data is saved before a repair, although
 								 * the kind saves none; 0 = none */
 	char		reason[PGRAFT_HA_REASON_SIZE];	/* for people only */
+	PgraftEvidence evidence;
 } PgraftHaEpoch;
 
 /* The end of a WAL record that the primary of an epoch has written or inherited. */
@@ -462,6 +466,8 @@ typedef struct PgraftHaDocument
 	PgraftHaReplacement replacements[PGRAFT_HA_MAX_MEMBERS];	/* oldest first */
 	int			n_history;
 	PgraftHaEpoch history[PGRAFT_HA_HISTORY];	/* oldest first */
+	int			n_candidates;
+	PgraftCandidate candidates[PGRAFT_HA_CANDIDATES];	/* oldest first */
 } PgraftHaDocument;
 
 /* ----------------------------------------------------------------
@@ -573,13 +579,16 @@ typedef struct PgraftHaMemberCommand
 } PgraftHaMemberCommand;
 
 /*
- * Begins epoch + 1.  In phase NONE it needs no reports: `member` becomes the primary.
+ * Begins epoch + 1.  In phase NONE it needs no reports: `member` becomes the primary.  Later,
+ * `member` is the one that has observed the cause, or 0.
  */
 typedef struct PgraftHaBeginEpochCommand
 {
 	bool		forced;			/* also while the cluster is paused */
 	int			cause;			/* PgraftHaCause; none = an operator's request */
 	int64		undetected_for; /* microseconds since the primary last worked */
+	int64		since;			/* these two as in PgraftEvidence */
+	uint32		timeout;
 	char		reason[PGRAFT_HA_REASON_SIZE];
 } PgraftHaBeginEpochCommand;
 
@@ -1034,8 +1043,8 @@ extern bool pgraft_ha_has_acknowledged(const PgraftHaDocument *document, uint64 
 extern raft_time pgraft_ha_failover_timeout(const PgraftHaDocument *document, raft_time own);
 extern raft_time pgraft_ha_stall_timeout(const PgraftHaDocument *document, raft_time own);
 
-/* Returns the id of the member that becomes the primary given the reports so far, or 0 if none can yet. */
-extern uint32 pgraft_ha_choose(const PgraftHaDocument *document);
+/* Returns the time `duration` before `time` on the same clock, or 0 if the duration is unknown. */
+extern int64 pgraft_ha_time_before(int64 time, int64 duration);
 
 /*
  * Returns whether member `id` may keep streaming from the old primary for a moment before it seals
@@ -1134,7 +1143,7 @@ extern uint64 pgraft_ha_greatest_reported(const PgraftHaDocument *document, Pgra
 /*
  * Compares two candidates that are equally able to take over: by fitness, failed checksums, priority,
  * and whether they have the primary's C library.
- * Returns more than 0 if `a` comes first, and 0 for a tie.
+ * Returns the PgraftChoiceRule by which `a` comes first, its negative if `b` does, and 0 for a tie.
  */
 extern int	pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a,
 								   const PgraftHaMember *b);

@@ -46,7 +46,7 @@
  * ----------------------------------------------------------------
  */
 #define PGRAFT_HEALTH_MESSAGE_NEVER 0xFFFFFFFFu
-#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (89 + 8 * PGRAFT_HA_MAX_MEMBERS)
+#define PGRAFT_HEALTH_MESSAGE_MAX_BYTES (90 + 8 * PGRAFT_HA_MAX_MEMBERS)
 #define PGRAFT_LARGE_MESSAGE_BYTES 9200 /* more than a jumbo frame */
 
 typedef struct PgraftHealthMessagePort
@@ -89,6 +89,8 @@ typedef struct PgraftHealthMessage
 								 * has ended permanently; else 0 */
 	bool		asks_for_wal;	/* its walreceiver has just tried to reach the
 								 * primary */
+	bool		shuts_down;		/* the last message of a primary whose server
+								 * is being shut down */
 } PgraftHealthMessage;
 
 /* Encodes a health message.  Returns the length, which is at most PGRAFT_HEALTH_MESSAGE_MAX_BYTES. */
@@ -168,6 +170,10 @@ typedef struct PgraftPolicyServer
 								 * turn */
 	PgraftHaWalEnd usable_wal;	/* in any role; no position if it could not be
 								 * promoted */
+
+	/* these are needed only for its last message */
+	bool		shuts_down;		/* the postmaster was told to stop */
+	bool		may_resume;		/* it may get another lease for its epoch */
 
 	/* these are needed only while it is alarmed */
 	int64		last_commit;	/* as in PgraftAdvice */
@@ -426,9 +432,9 @@ extern bool pgraft_policy_may_answer(const PgraftPolicy *policy, const PgraftPol
 									 raft_id from, raft_time now);
 
 /*
- * Fills the last health message of a primary whose server ends, which spares its successor the wait for the
- * lease.  Returns false if this member has nothing to say.  The host must first end the lease, and be sure
- * that the server can only start again as a standby.  `input` is that of the last step.
+ * Fills the last health message of a primary whose worker exits.  It announces a shutdown, and spares the
+ * successor the wait for the lease unless the server may resume.  Returns false if this member has nothing to
+ * say.  The host must first end the lease.  `input` is that of the last step.
  */
 extern bool pgraft_policy_last_message(const PgraftPolicyInput *input, PgraftHealthMessage *health_message);
 

@@ -463,6 +463,7 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 	bool		forced = command->as.begin_epoch.forced;
 	const char *reason = command->as.begin_epoch.reason;
 	int			cause = command->as.begin_epoch.cause;
+	PgraftChoice choice;
 
 	if (document->phase == PGRAFT_HA_NONE)
 	{
@@ -472,7 +473,8 @@ apply_begin(PgraftHaDocument *document, const PgraftHaCommand *command, const ch
 			return PGRAFT_HA_REFUSED;
 		}
 		pgraft_ha_begin_epoch(document, command, PGRAFT_EPOCH_FIRST, PGRAFT_HA_CAUSE_FIRST, reason);
-		pgraft_ha_assign(document, command->member);
+		pgraft_ha_name_primary(document, command->member, PGRAFT_RULE_FIRST, PGRAFT_PROOF_NONE, &choice);
+		pgraft_ha_assign(document, &choice);
 
 		/* no other member may be chosen without this one's report */
 		pgraft_ha_include_primary(document, &document->sync, command->member);
@@ -536,6 +538,7 @@ apply_report(PgraftHaDocument *document, const PgraftHaCommand *command, const c
 	member->timeline = wal->timeline;
 	member->lsn = wal->lsn;
 	member->replay_time = replay_time;
+	pgraft_ha_record_report(document, member, command->time);
 	*why = pgraft_ha_settle(document) ? "the reports suffice: a primary is assigned"
 		: "a member reported";
 	return PGRAFT_HA_DONE;

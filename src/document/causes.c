@@ -41,7 +41,8 @@ static const struct
 	{"no_space", "the primary's disk was full"},
 	{"no_sessions", "the primary could not start sessions"},
 	{"log_blocked", "the primary's server log was blocked"},
-	{"no_standbys", "the primary's WAL reached no standby"}
+	{"no_standbys", "the primary's WAL reached no standby"},
+	{"shutdown", "the primary was shut down"}
 };
 
 StaticAssertDecl(lengthof(causes) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a name");
@@ -75,7 +76,8 @@ pgraft_ha_record_cause(PgraftHaDocument *document, int cause)
 	entry->cause = cause;
 	if (before != NULL && !before->promoted)
 		entry->duration = before->duration;
-	else if (cause >= PGRAFT_HA_CAUSE_SILENT && document->backoff_steps < PGRAFT_HA_MAX_BACKOFF_STEPS)
+	else if (cause >= PGRAFT_HA_CAUSE_SILENT && cause != PGRAFT_HA_CAUSE_SHUTDOWN &&
+			 document->backoff_steps < PGRAFT_HA_MAX_BACKOFF_STEPS)
 		document->backoff_steps++;
 }
 

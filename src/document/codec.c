@@ -130,6 +130,7 @@
  *	1	takeover_rank of each member; then 1 for each of retired_ranks
  * and, since PGRAFT_SINCE_EPOCH_KINDS
  *	1	kind of each epoch
+ * and, since PGRAFT_SINCE_EVIDENCE, the evidence (evidence.c)
  *
  * Document, format 2: as format 3, without abort_reason, and without delayed, replay_time, problems and
  * fingerprint of each member.  The first release wrote it, and it is only read.  No release wrote format 1.
@@ -167,7 +168,7 @@
 #define EPOCH_BYTES (104 + 2 + PGRAFT_HA_REASON_SIZE)
 #define REPLACEMENT_BYTES (11 + 2 + RAFT_NAME_SIZE + 2 + PGRAFT_HA_SITE_SIZE)
 #define DOCUMENT_BYTES (128 + 26 + 36 + 2 + PGRAFT_HA_REASON_SIZE + 2 * SET_BYTES + 2 + \
-						PGRAFT_HA_RETIRED_RANKS + \
+						PGRAFT_HA_RETIRED_RANKS + PGRAFT_EVIDENCE_BYTES + \
 						40 + PGRAFT_HA_SOURCE_SIZE + PGRAFT_HA_MAX_MEMBERS * MEMBER_BYTES + \
 						PGRAFT_HA_HISTORY * EPOCH_BYTES + 1 + PGRAFT_HA_MAX_MEMBERS * REPLACEMENT_BYTES)
 StaticAssertDecl(COMMAND_BYTES <= PGRAFT_HA_COMMAND_MAX, "command buffers are too small");
@@ -223,6 +224,8 @@ static const FieldSlot field_slots[] = {
 	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.reason, reason)},
 	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.cause, port)},
 	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.undetected_for, timeout)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.since, generation)},
+	{FIELD(PGRAFT_HA_BEGIN_EPOCH, begin_epoch.timeout, timeline)},
 	WAL_FIELDS(PGRAFT_HA_REPORT, report.wal),
 	{FIELD(PGRAFT_HA_REPORT, report.replay_time, timeout)},
 	{FIELD(PGRAFT_HA_PROMOTED, promoted.timeline, timeline)},
@@ -623,6 +626,8 @@ put_additions(unsigned char *out, const PgraftHaDocument *document)
 		out = put_ranks(out, document);
 	for (i = 0; document->format_version >= PGRAFT_SINCE_EPOCH_KINDS && i < document->n_history; i++)
 		out = put_u8(out, (unsigned int) document->history[i].kind);
+	if (document->format_version >= PGRAFT_SINCE_EVIDENCE)
+		out = pgraft_ha_put_evidence(out, document);
 	return out;
 }
 
@@ -684,6 +689,8 @@ take_additions(Reader *reader, PgraftHaDocument *document)
 		entry->kind = document->format_version >= PGRAFT_SINCE_EPOCH_KINDS ?
 			(int) take_u8(reader, PGRAFT_LAST_EPOCH_KIND) : (int) pgraft_ha_kind_of_old_epoch(entry);
 	}
+	if (document->format_version >= PGRAFT_SINCE_EVIDENCE)
+		pgraft_ha_take_evidence(reader, document);
 }
 
 /* ----------------------------------------------------------------

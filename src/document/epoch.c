@@ -21,21 +21,26 @@
 
 #include "internal.h"
 
-typedef enum Choice
+typedef enum Group
 {
 	ALL_MEMBERS,
 	CANDIDATES,					/* those that may become the primary */
 	HEALTHY_CANDIDATES,			/* and have no fault */
 	FIT_CANDIDATES				/* and are neither unfit nor delayed */
-} Choice;
+} Group;
 
 static bool is_takeover_unfinished(const PgraftHaDocument *document);
 static bool has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *member,
 							   const PgraftHaMember *best);
-static bool has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member);
-static const PgraftHaMember *find_best_fit(const PgraftHaDocument *document);
-static const PgraftHaMember *find_best(const PgraftHaDocument *document, Choice among);
-static uint32 choose_successor(const PgraftHaDocument *document);
+static bool choose(const PgraftHaDocument *document, PgraftChoice *choice);
+static PgraftProof find_proof(const PgraftHaDocument *document, const PgraftHaMember *member);
+static const PgraftHaMember *find_best_fit(const PgraftHaDocument *document, PgraftChoice *choice);
+static const PgraftHaMember *find_best(const PgraftHaDocument *document, Group among, PgraftChoice *choice);
+static int	exclude(const PgraftHaDocument *document, const PgraftHaMember *member, Group among);
+static bool choose_successor(const PgraftHaDocument *document, PgraftChoice *choice);
+static int	compare_successors(const PgraftHaDocument *document, const PgraftHaMember *a,
+							   const PgraftHaMember *b);
+static int	by_rule(int rule, int order);
 static bool is_delayed_outside_sets(const PgraftHaDocument *document, const PgraftHaMember *member);
 static int	compare_problem(const PgraftHaMember *a, const PgraftHaMember *b, PgraftCode problem);
 static bool has_long_replay(const PgraftHaMember *member);
@@ -56,6 +61,7 @@ pgraft_ha_begin_epoch(PgraftHaDocument *document, const PgraftHaCommand *command
 	entry.epoch = ++document->epoch;
 	entry.began_at = command->time;
 	entry.old_primary = document->old_primary;
+	pgraft_ha_gather_evidence(document, command, &entry.evidence);
 	entry.is_takeover = kind == PGRAFT_EPOCH_TAKEOVER || is_takeover_unfinished(document);
 	entry.kind = kind == PGRAFT_EPOCH_FORCED && entry.is_takeover ? PGRAFT_EPOCH_TAKEOVER : kind;
 
@@ -105,32 +111,32 @@ is_takeover_unfinished(const PgraftHaDocument *document)
 bool
 pgraft_ha_settle(PgraftHaDocument *document)
 {
-	uint32		chosen;
+	PgraftChoice choice;
 
-	if (document->phase != PGRAFT_HA_SEALING)
+	if (document->phase != PGRAFT_HA_SEALING || !choose(document, &choice))
 		return false;
-	chosen = pgraft_ha_choose(document);
-	if (chosen == 0)
-		return false;
-	pgraft_ha_assign(document, chosen);
+	pgraft_ha_assign(document, &choice);
 	return true;
 }
 
 void
-pgraft_ha_assign(PgraftHaDocument *document, uint32 id)
+pgraft_ha_assign(PgraftHaDocument *document, const PgraftChoice *choice)
 {
-	const PgraftHaMember *member = pgraft_ha_known_member(document, id);
+	const PgraftHaMember *member = pgraft_ha_known_member(document, choice->id);
 	PgraftHaEpoch *entry = pgraft_ha_current_entry(document);
 
 	document->phase = PGRAFT_HA_ASSIGNED;
-	document->primary = id;
+	document->primary = member->id;
 	document->successor = 0;
-	entry->new_primary = id;
+	entry->new_primary = member->id;
 	entry->base_epoch = member->wal_epoch;
 	entry->base_lsn = member->lsn;
+	pgraft_ha_record_choice(document, choice);
 }
 
 /*
+ * Fills *choice from the reports so far, or returns false if nobody can be chosen yet.
+ *
  * Chooses a forced member, the target of a switchover, or the successor of a resigned primary, if
  * there is one.  Otherwise prefers the best fit candidate, then the best healthy one, to the best of all.
  *
@@ -138,103 +144,181 @@ pgraft_ha_assign(PgraftHaDocument *document, uint32 id)
  * quorum.  A member that may not become the primary can have more WAL than the chosen one, provided
  * that the surplus was not acknowledged.
  */
-uint32
-pgraft_ha_choose(const PgraftHaDocument *document)
+static bool
+choose(const PgraftHaDocument *document, PgraftChoice *choice)
 {
 	const PgraftHaMember *best;
 
 	if (document->force_target != 0)
 	{
 		best = pgraft_ha_known_member(document, document->force_target);
-		return best != NULL && best->reported ? best->id : 0;
+		pgraft_ha_name_primary(document, document->force_target, PGRAFT_RULE_FORCED, PGRAFT_PROOF_NONE,
+							   choice);
+		return best != NULL && best->reported;
 	}
 	if (document->switchover_from != 0)
-		return pgraft_ha_reports_suffice(document) ? choose_successor(document) : 0;
+		return pgraft_ha_reports_suffice(document) && choose_successor(document, choice);
 	best = pgraft_ha_known_member(document, document->successor);
 	if (best != NULL && !best->reported)
-		return 0;
-	if (!has_every_commit(document, best))
-		best = find_best_fit(document);
-	if (!has_every_commit(document, best))
-		best = find_best(document, HEALTHY_CANDIDATES);
-	if (!has_every_commit(document, best))
-		best = find_best(document, CANDIDATES);
-	return has_every_commit(document, best) ? best->id : 0;
+		return false;
+	pgraft_ha_name_primary(document, document->successor, PGRAFT_RULE_SUCCESSOR, PGRAFT_PROOF_NONE, choice);
+	if (find_proof(document, best) == PGRAFT_PROOF_NONE)
+		best = find_best_fit(document, choice);
+	if (find_proof(document, best) == PGRAFT_PROOF_NONE)
+		best = find_best(document, HEALTHY_CANDIDATES, choice);
+	if (find_proof(document, best) == PGRAFT_PROOF_NONE)
+		best = find_best(document, CANDIDATES, choice);
+	choice->proof = find_proof(document, best);
+	return choice->proof != PGRAFT_PROOF_NONE;
 }
 
-/*
- * Returns whether the reports, or the position stated by a resigned primary, prove that the member
- * has every acknowledged commit, and the floor does not contradict them.  Returns false for NULL.
- */
-static bool
-has_every_commit(const PgraftHaDocument *document, const PgraftHaMember *member)
+void
+pgraft_ha_name_primary(const PgraftHaDocument *document, uint32 id, PgraftChoiceRule rule, PgraftProof proof,
+					   PgraftChoice *choice)
 {
-	return member != NULL && pgraft_ha_reaches_floor(document, member) &&
-		(pgraft_ha_lacks_nothing(document, member) ||
-		 (document->resigned &&
-		  pgraft_ha_has_acknowledged(document, document->acknowledged_lsn, member->wal_epoch, member->lsn)));
+	int			i;
+
+	choice->id = id;
+	choice->proof = proof;
+	for (i = 0; i < document->n_members; i++)
+		choice->rules[i] = rule;
 }
 
-/* Returns the best fit candidate if the best healthy one is unfit, and otherwise NULL. */
-static const PgraftHaMember *
-find_best_fit(const PgraftHaDocument *document)
+/* The best member gets the rule that has decided against its closest competitor. */
+const PgraftHaMember *
+pgraft_ha_pick(const PgraftHaDocument *document, PgraftComparison compare, PgraftChoice *choice)
 {
-	const PgraftHaMember *best = find_best(document, HEALTHY_CANDIDATES);
-
-	return best != NULL && pgraft_ha_is_unfit(document, best) ? find_best(document, FIT_CANDIDATES) : NULL;
-}
-
-/*
- * Returns the best member that has reported, among the given group, or NULL.  Delayed members
- * outside the sync sets are ignored: WAL that only they have was never acknowledged, and is not
- * worth waiting for their replay.
- */
-static const PgraftHaMember *
-find_best(const PgraftHaDocument *document, Choice among)
-{
-	const PgraftHaMember *best = NULL;
+	const PgraftHaMember *members = document->members;
+	int			best = -1;
+	int			closest = PGRAFT_RULE_NO_REPORT;
 	int			i;
 
 	for (i = 0; i < document->n_members; i++)
 	{
-		const PgraftHaMember *member = &document->members[i];
-
-		if (member->reported && !is_delayed_outside_sets(document, member) &&
-			(among == ALL_MEMBERS || pgraft_ha_may_lead(document, member)) &&
-			(among < HEALTHY_CANDIDATES || member->fault == PGRAFT_HA_CAUSE_NONE) &&
-			(among < FIT_CANDIDATES || (!member->delayed && !pgraft_ha_is_unfit(document, member))) &&
-			pgraft_ha_is_better(document, member, best))
-			best = member;
+		if (choice->rules[i] == PGRAFT_RULE_NONE &&
+			(best < 0 || compare(document, &members[i], &members[best]) > 0))
+			best = i;
 	}
-	return best;
+	if (best < 0)
+		return NULL;
+	for (i = 0; i < document->n_members; i++)
+	{
+		if (i != best && choice->rules[i] == PGRAFT_RULE_NONE)
+		{
+			int			rule = compare(document, &members[best], &members[i]);
+
+			choice->rules[i] = rule != 0 ? rule : PGRAFT_RULE_ID;
+		}
+		closest = Max(closest, choice->rules[i]);
+	}
+	choice->id = members[best].id;
+	choice->proof = PGRAFT_PROOF_NONE;
+	choice->rules[best] = closest;
+	return &members[best];
 }
 
 /*
- * Returns the id of the next primary in a switchover, or 0 if it has not yet reported enough WAL.
- * A named target is chosen even if it would not be chosen automatically.
+ * Returns whether the reports, or the position stated by a resigned primary, prove that the member
+ * has every acknowledged commit.  Nothing does if the floor contradicts them, or if the member is NULL.
  */
-static uint32
-choose_successor(const PgraftHaDocument *document)
+static PgraftProof
+find_proof(const PgraftHaDocument *document, const PgraftHaMember *member)
 {
-	const PgraftHaMember *best = find_best(document, ALL_MEMBERS);
-	const PgraftHaMember *other = NULL;
+	if (member == NULL || !pgraft_ha_reaches_floor(document, member))
+		return PGRAFT_PROOF_NONE;
+	if (pgraft_ha_lacks_nothing(document, member))
+		return PGRAFT_PROOF_REPORTS;
+	if (document->resigned &&
+		pgraft_ha_has_acknowledged(document, document->acknowledged_lsn, member->wal_epoch, member->lsn))
+		return PGRAFT_PROOF_RESIGNATION;
+	return PGRAFT_PROOF_NONE;
+}
+
+/* Returns the best fit candidate if the best healthy one is unfit, and otherwise NULL. */
+static const PgraftHaMember *
+find_best_fit(const PgraftHaDocument *document, PgraftChoice *choice)
+{
+	const PgraftHaMember *best = find_best(document, HEALTHY_CANDIDATES, choice);
+
+	if (best == NULL || !pgraft_ha_is_unfit(document, best))
+		return NULL;
+	return find_best(document, FIT_CANDIDATES, choice);
+}
+
+/* Returns the best member that has reported, among the given group, or NULL.  Fills *choice with it. */
+static const PgraftHaMember *
+find_best(const PgraftHaDocument *document, Group among, PgraftChoice *choice)
+{
 	int			i;
 
-	for (i = 0; i < document->n_members && best != NULL; i++)
+	for (i = 0; i < document->n_members; i++)
+		choice->rules[i] = exclude(document, &document->members[i], among);
+	return pgraft_ha_pick(document, pgraft_ha_compare_candidates, choice);
+}
+
+/*
+ * Returns the PgraftChoiceRule that keeps the member out of the group, or 0.  Delayed members
+ * outside the sync sets are in none: WAL that only they have was never acknowledged, and is not
+ * worth waiting for their replay.
+ */
+static int
+exclude(const PgraftHaDocument *document, const PgraftHaMember *member, Group among)
+{
+	if (!member->reported)
+		return PGRAFT_RULE_NO_REPORT;
+	if (among != ALL_MEMBERS && !pgraft_ha_may_lead(document, member))
+		return PGRAFT_RULE_MAY_NOT_LEAD;
+	if (among >= HEALTHY_CANDIDATES && member->fault != PGRAFT_HA_CAUSE_NONE)
+		return PGRAFT_RULE_FAULT;
+	if (is_delayed_outside_sets(document, member) || (among == FIT_CANDIDATES && member->delayed))
+		return PGRAFT_RULE_DELAYED;
+	if (among == FIT_CANDIDATES && pgraft_ha_is_unfit(document, member))
+		return PGRAFT_RULE_UNFIT;
+	return PGRAFT_RULE_NONE;
+}
+
+/*
+ * Chooses the next primary in a switchover, or returns false if it has not yet reported enough WAL.
+ * A named target is chosen even if it would not be chosen automatically.
+ */
+static bool
+choose_successor(const PgraftHaDocument *document, PgraftChoice *choice)
+{
+	const PgraftHaMember *best = find_best(document, ALL_MEMBERS, choice);
+	int			i;
+
+	if (best == NULL)
+		return false;
+	for (i = 0; i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
 
-		if (!has_switchover_wal(document, member, best) || member->id == document->switchover_from)
-			continue;
-		if (member->id == document->switchover_target)
-			return member->id;
-		if (!pgraft_ha_may_lead(document, member))
-			continue;
-		if (other == NULL || (other->delayed && !member->delayed) ||
-			(other->delayed == member->delayed && pgraft_ha_compare_preference(document, member, other) > 0))
-			other = member;
+		if (member->id == document->switchover_from)
+			choice->rules[i] = PGRAFT_RULE_HANDS_OVER;
+		else if (!has_switchover_wal(document, member, best))
+			choice->rules[i] = member->reported ? PGRAFT_RULE_WAL : PGRAFT_RULE_NO_REPORT;
+		else if (member->id == document->switchover_target)
+		{
+			pgraft_ha_name_primary(document, member->id, PGRAFT_RULE_TARGET, PGRAFT_PROOF_SWITCHOVER, choice);
+			return true;
+		}
+		else
+			choice->rules[i] = pgraft_ha_may_lead(document, member) ? PGRAFT_RULE_NONE :
+				PGRAFT_RULE_MAY_NOT_LEAD;
 	}
-	return document->switchover_target == 0 && other != NULL ? other->id : 0;
+	if (document->switchover_target != 0 || pgraft_ha_pick(document, compare_successors, choice) == NULL)
+		return false;
+	choice->proof = PGRAFT_PROOF_SWITCHOVER;
+	return true;
+}
+
+/* The PgraftComparison of a switchover, in which all candidates have enough WAL. */
+static int
+compare_successors(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
+{
+	if (a->delayed != b->delayed)
+		return a->delayed ? -PGRAFT_RULE_DELAYED : PGRAFT_RULE_DELAYED;
+	return pgraft_ha_compare_preference(document, a, b);
 }
 
 /* Returns whether the member is a delayed standby outside the sync sets. */
@@ -252,7 +336,7 @@ pgraft_ha_last_wal_may_come(const PgraftHaDocument *document, uint32 id)
 
 	return document->phase == PGRAFT_HA_SEALING && entry != NULL &&
 		member != NULL && !member->reported &&
-		entry->cause == PGRAFT_HA_CAUSE_DEAD;
+		(entry->cause == PGRAFT_HA_CAUSE_DEAD || entry->cause == PGRAFT_HA_CAUSE_SHUTDOWN);
 }
 
 /*
@@ -270,43 +354,49 @@ has_switchover_wal(const PgraftHaDocument *document, const PgraftHaMember *membe
 		  best->wal_epoch == document->primary_epoch && member->lsn >= document->switchover_lsn));
 }
 
-bool
-pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
-					const PgraftHaMember *b)
+int
+pgraft_ha_compare_candidates(const PgraftHaDocument *document, const PgraftHaMember *a,
+							 const PgraftHaMember *b)
 {
-	int			order;
+	int			order = by_rule(PGRAFT_RULE_WAL, pgraft_ha_compare_reports(a, b));
 
-	if (b == NULL)
-		return true;
-	order = pgraft_ha_compare_reports(a, b);
 	if (order == 0)
-		order = (b->fault != PGRAFT_HA_CAUSE_NONE) - (a->fault != PGRAFT_HA_CAUSE_NONE);
+		order = by_rule(PGRAFT_RULE_FAULT,
+						(b->fault != PGRAFT_HA_CAUSE_NONE) - (a->fault != PGRAFT_HA_CAUSE_NONE));
 	if (order == 0)
-		order = (int) b->delayed - (int) a->delayed;
+		order = by_rule(PGRAFT_RULE_DELAYED, (int) b->delayed - (int) a->delayed);
 	if (order == 0)
-		order = (int) has_long_replay(b) - (int) has_long_replay(a);
+		order = by_rule(PGRAFT_RULE_REPLAY, (int) has_long_replay(b) - (int) has_long_replay(a));
 	if (order == 0)
-		order = pgraft_ha_times_failed(document, b->id) - pgraft_ha_times_failed(document, a->id);
+		order = by_rule(PGRAFT_RULE_FAILURES,
+						pgraft_ha_times_failed(document, b->id) - pgraft_ha_times_failed(document, a->id));
 	if (order == 0)
 		order = pgraft_ha_compare_preference(document, a, b);
-	return order > 0;
+	return order;
+}
+
+/* Returns the rule with the sign of `order`, or 0 for a tie. */
+static int
+by_rule(int rule, int order)
+{
+	return order > 0 ? rule : order < 0 ? -rule : 0;
 }
 
 int
 pgraft_ha_compare_rank(const PgraftHaDocument *document, const PgraftHaMember *a, const PgraftHaMember *b)
 {
 	if (pgraft_ha_is_unfit(document, a) != pgraft_ha_is_unfit(document, b))
-		return pgraft_ha_is_unfit(document, a) ? -1 : 1;
+		return pgraft_ha_is_unfit(document, a) ? -PGRAFT_RULE_UNFIT : PGRAFT_RULE_UNFIT;
 	if (document->format_version >= PGRAFT_SINCE_FULL_REPORTS &&
 		a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] != b->problems.has[PGRAFT_CODE_CHECKSUM_FAILED])
-		return a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] ? -1 : 1;
+		return a->problems.has[PGRAFT_CODE_CHECKSUM_FAILED] ? -PGRAFT_RULE_CHECKSUM : PGRAFT_RULE_CHECKSUM;
 	if (a->priority != b->priority)
-		return a->priority > b->priority ? 1 : -1;
+		return a->priority > b->priority ? PGRAFT_RULE_PRIORITY : -PGRAFT_RULE_PRIORITY;
 
 	/* older members ignore the C library, and all must choose alike */
 	if (document->format_version < PGRAFT_SINCE_COLLATION)
 		return 0;
-	return compare_problem(a, b, PGRAFT_CODE_OTHER_COLLATION);
+	return by_rule(PGRAFT_RULE_COLLATION, compare_problem(a, b, PGRAFT_CODE_OTHER_COLLATION));
 }
 
 int
@@ -316,7 +406,7 @@ pgraft_ha_compare_preference(const PgraftHaDocument *document, const PgraftHaMem
 	int			order = pgraft_ha_compare_rank(document, a, b);
 
 	if (order == 0 && document->format_version >= PGRAFT_SINCE_SLOT_COPIES)
-		order = compare_problem(a, b, PGRAFT_CODE_SLOT_NOT_READY);
+		order = by_rule(PGRAFT_RULE_SLOTS, compare_problem(a, b, PGRAFT_CODE_SLOT_NOT_READY));
 	return order;
 }
 

@@ -219,14 +219,56 @@ extern PgraftHaResult pgraft_ha_apply_outage(PgraftHaDocument *document,
  */
 extern void pgraft_ha_record_cause(PgraftHaDocument *document, int cause);
 
+/* ---- evidence.c ---- */
+
+/* The result of a choice, with its reasons. */
+typedef struct PgraftChoice
+{
+	uint32		id;				/* 0 = nobody can be chosen yet */
+	int			proof;			/* PgraftProof */
+	int			rules[PGRAFT_HA_MAX_MEMBERS];	/* PgraftChoiceRule of each of
+												 * document->members */
+} PgraftChoice;
+
+#define PGRAFT_EVIDENCE_BYTES (25 * PGRAFT_HA_HISTORY + 4 + 37 * PGRAFT_HA_CANDIDATES)
+
+/* Fills the zeroed evidence of the epoch that the command is about to begin. */
+extern void pgraft_ha_gather_evidence(const PgraftHaDocument *document, const PgraftHaCommand *command,
+									  PgraftEvidence *evidence);
+
+/* Records the report that the member has just made, at `time` on its own clock. */
+extern void pgraft_ha_record_report(PgraftHaDocument *document, const PgraftHaMember *member, int64 time);
+
+/* Records the choice that the current epoch's entry has just got. */
+extern void pgraft_ha_record_choice(PgraftHaDocument *document, const PgraftChoice *choice);
+
+/* Encode and decode the evidence of all epochs, in at most PGRAFT_EVIDENCE_BYTES. */
+extern unsigned char *pgraft_ha_put_evidence(unsigned char *out, const PgraftHaDocument *document);
+extern void pgraft_ha_take_evidence(Reader *reader, PgraftHaDocument *document);
+
 /* ---- epoch.c ---- */
 
-/* Returns whether `a` is a better primary than `b`, or `b` is NULL.  Both must have reported. */
-extern bool pgraft_ha_is_better(const PgraftHaDocument *document, const PgraftHaMember *a,
-								const PgraftHaMember *b);
+/* Returns the PgraftChoiceRule by which `a` is a better primary than `b`, its negative, or 0 for a tie. */
+typedef int (*PgraftComparison) (const PgraftHaDocument *document, const PgraftHaMember *a,
+								 const PgraftHaMember *b);
 
-/* Makes member `id` the primary of the epoch, and moves from SEALING to ASSIGNED. */
-extern void pgraft_ha_assign(PgraftHaDocument *document, uint32 id);
+/* The comparison of a failover.  Both members must have reported. */
+extern int	pgraft_ha_compare_candidates(const PgraftHaDocument *document, const PgraftHaMember *a,
+										 const PgraftHaMember *b);
+
+/*
+ * Chooses the best member among those for which choice->rules has no rule yet, and gives each of them one.
+ * Returns that member, or NULL.
+ */
+extern const PgraftHaMember *pgraft_ha_pick(const PgraftHaDocument *document, PgraftComparison compare,
+											PgraftChoice *choice);
+
+/* Fills a choice in which one rule names the member. */
+extern void pgraft_ha_name_primary(const PgraftHaDocument *document, uint32 id, PgraftChoiceRule rule,
+								   PgraftProof proof, PgraftChoice *choice);
+
+/* Makes the chosen member the primary of the epoch, and moves from SEALING to ASSIGNED. */
+extern void pgraft_ha_assign(PgraftHaDocument *document, const PgraftChoice *choice);
 
 /*
  * Begins the next epoch in phase SEALING.  Adds its history entry, and clears the primary, all

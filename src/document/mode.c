@@ -29,6 +29,9 @@
 
 #include "internal.h"
 
+static uint32 choose_lagged(const PgraftHaDocument *document, uint64 *lag, PgraftChoice *choice);
+static int	exclude_lagged(const PgraftHaDocument *document, const PgraftHaMember *member);
+
 PgraftHaResult
 pgraft_ha_apply_positions(PgraftHaDocument *document, const PgraftHaCommand *command,
 						  const char **why)
@@ -103,7 +106,8 @@ pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *co
 						   const char **why)
 {
 	uint64		lag;
-	uint32		chosen = pgraft_ha_choose_lagged(document, &lag);
+	PgraftChoice choice;
+	uint32		chosen = choose_lagged(document, &lag, &choice);
 	PgraftHaEpoch *entry;
 
 	(void) command;
@@ -112,7 +116,7 @@ pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *co
 		*why = "no member that reported has enough WAL to be chosen";
 		return PGRAFT_HA_REFUSED;
 	}
-	pgraft_ha_assign(document, chosen);
+	pgraft_ha_assign(document, &choice);
 	entry = pgraft_ha_current_entry(document);
 	entry->lagged = true;
 	entry->lag = lag;
@@ -124,7 +128,16 @@ pgraft_ha_apply_accept_lag(PgraftHaDocument *document, const PgraftHaCommand *co
 uint32
 pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *lag)
 {
-	const PgraftHaMember *best = NULL;
+	PgraftChoice choice;
+
+	return choose_lagged(document, lag, &choice);
+}
+
+/* Does the work of pgraft_ha_choose_lagged(), and fills *choice if it returns a member. */
+static uint32
+choose_lagged(const PgraftHaDocument *document, uint64 *lag, PgraftChoice *choice)
+{
+	const PgraftHaMember *best;
 	int			i;
 
 	*lag = 0;
@@ -133,22 +146,28 @@ pgraft_ha_choose_lagged(const PgraftHaDocument *document, uint64 *lag)
 		document->sync.k > 0 || document->next_sync.k > 0)
 		return 0;
 	for (i = 0; i < document->n_members; i++)
-	{
-		const PgraftHaMember *member = &document->members[i];
-
-		if (!member->reported || !pgraft_ha_may_lead(document, member) ||
-			pgraft_ha_check_wal(document, member->wal_epoch, 0, member->timeline,
-								member->lsn) != PGRAFT_HA_MEMBER_STREAMING)
-			continue;
-		if (member->lsn < document->primary_lsn &&
-			document->primary_lsn - member->lsn > document->maximum_lag)
-			continue;
-		if (pgraft_ha_is_better(document, member, best))
-			best = member;
-	}
+		choice->rules[i] = exclude_lagged(document, &document->members[i]);
+	best = pgraft_ha_pick(document, pgraft_ha_compare_candidates, choice);
 	if (best == NULL)
 		return 0;
 	if (best->lsn < document->primary_lsn)
 		*lag = document->primary_lsn - best->lsn;
 	return best->id;
+}
+
+/* Returns the PgraftChoiceRule by which ACCEPT_LAG cannot choose the member, or 0. */
+static int
+exclude_lagged(const PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	if (!member->reported)
+		return PGRAFT_RULE_NO_REPORT;
+	if (!pgraft_ha_may_lead(document, member))
+		return PGRAFT_RULE_MAY_NOT_LEAD;
+	if (pgraft_ha_check_wal(document, member->wal_epoch, 0, member->timeline,
+							member->lsn) != PGRAFT_HA_MEMBER_STREAMING)
+		return PGRAFT_RULE_DIVERGED;
+	if (member->lsn < document->primary_lsn &&
+		document->primary_lsn - member->lsn > document->maximum_lag)
+		return PGRAFT_RULE_TOO_FAR_BEHIND;
+	return PGRAFT_RULE_NONE;
 }

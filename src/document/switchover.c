@@ -247,9 +247,13 @@ demote(PgraftHaDocument *document, const PgraftHaCommand *command, const PgraftH
 	member->wal_epoch = command->epoch;
 	member->timeline = wal->timeline;
 	member->lsn = wal->lsn;
+	pgraft_ha_record_report(document, member, command->time);
 	if (document->paused && !planned && member->reported && pgraft_ha_reaches_floor(document, member))
 	{
-		pgraft_ha_assign(document, command->member);
+		PgraftChoice choice;
+
+		pgraft_ha_name_primary(document, member->id, PGRAFT_RULE_PAUSED, PGRAFT_PROOF_SAME_PRIMARY, &choice);
+		pgraft_ha_assign(document, &choice);
 		*why = "the primary was restarted while the cluster is paused, and keeps its role";
 		return;
 	}

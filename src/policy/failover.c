@@ -4,7 +4,8 @@
  *	  Decides when the leader replaces a dead or silent primary, and maintains the timeouts.
  *
  * A primary is dead if its connection broke and a new one was refused, or if it was restarted.  It
- * is replaced at once, unless the refusal predates its promotion: then its lease must end first.
+ * is replaced at once, unless the refusal predates its promotion: then its lease must end first.  If its
+ * last message has announced a shutdown, only the recorded cause differs.
  *
  * A silent primary is replaced after the failover timeout.  If its standbys still hear from it, only
  * its consensus worker has failed, and the longer of the failover and stall timeouts applies.
@@ -21,6 +22,8 @@
  */
 #include "pgraft/platform.h"
 
+#include "pgraft/version.h"
+
 #include "internal.h"
 
 #define FORGIVE_MS (5 * 60 * 1000)
@@ -32,6 +35,8 @@ static bool detect_silence(Step *step, const struct raft_peer_status *peer);
 static bool begin_after_silence(Step *step, int cause, raft_time heard);
 static bool others_can_choose(Step *step);
 static bool begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason);
+static bool has_announced_shutdown(const Step *step);
+static void add_evidence(Step *step, int cause, raft_time worked_at);
 
 void
 pgraft_policy_watch_primary(Step *step)
@@ -65,7 +70,6 @@ decide_first(Step *step)
 	if (!step->in->server.managed || !step->status.own_term_committed ||
 		pgraft_ha_known_member(step->document, step->status.id) == NULL)
 		return false;
-	step->out->command.member = step->status.id;
 	return begin_epoch(step, PGRAFT_HA_CAUSE_FIRST, 0, NULL);
 }
 
@@ -229,11 +233,52 @@ begin_epoch(Step *step, int cause, raft_time worked_at, const char *reason)
 
 	step->policy->leading.deposing_index = step->status.last_index + 1;
 	step->out->command.kind = PGRAFT_HA_BEGIN_EPOCH;
+	step->out->command.member = step->status.id;
+	add_evidence(step, cause, worked_at);
+	if ((cause == PGRAFT_HA_CAUSE_DEAD || cause == PGRAFT_HA_CAUSE_SILENT) && has_announced_shutdown(step))
+	{
+		reason = pgraft_ha_cause_text(PGRAFT_HA_CAUSE_SHUTDOWN);
+		if (step->document->format_version >= PGRAFT_SINCE_EVIDENCE)
+			cause = PGRAFT_HA_CAUSE_SHUTDOWN;
+	}
 	begin->cause = cause;
 	if (worked_at != 0 && pgraft_policy_has_primary(step))
 		begin->undetected_for = (int64) (step->now - worked_at) * 1000;
 	strlcpy(begin->reason, reason != NULL ? reason : pgraft_ha_cause_text(cause), sizeof(begin->reason));
 	return true;
+}
+
+/* Returns whether the primary's last message has announced a shutdown, and it has not been back since. */
+static bool
+has_announced_shutdown(const Step *step)
+{
+	const PgraftPolicyHeard *heard = pgraft_policy_heard(step, step->document->primary);
+
+	return heard != NULL && heard->health_message.shuts_down &&
+		heard->at >= pgraft_policy_peer(step, heard->from)->up_since;
+}
+
+/* Adds to BEGIN_EPOCH since when this leader has observed the cause, and the timeout that applied. */
+static void
+add_evidence(Step *step, int cause, raft_time worked_at)
+{
+	PgraftHaBeginEpochCommand *begin = &step->out->command.as.begin_epoch;
+	bool		is_self = step->document->primary == step->status.id;
+	bool		is_promoted = pgraft_policy_has_primary(step);
+	raft_time	timeout = is_promoted ? pgraft_policy_failover_timeout(step) : 0;
+	raft_time	since = worked_at;
+
+	if (cause == PGRAFT_HA_CAUSE_DEAD || cause == PGRAFT_HA_CAUSE_SILENT)
+		since = Max(pgraft_policy_peer(step, step->document->primary)->last_frame,
+					is_promoted ? step->policy->primary_alive : 0);
+	else if (cause == PGRAFT_HA_CAUSE_NOT_PROMOTED)
+		since = step->policy->assigned_at;
+	if (since != 0)
+		begin->since = step->in->date - (int64) (step->now - Min(step->now, since)) * 1000;
+	if (cause == PGRAFT_HA_CAUSE_WORKER_HANGS)
+		begin->timeout = (uint32) Max(is_self ? 0 : timeout, pgraft_policy_stall_timeout(step));
+	else if (cause >= PGRAFT_HA_CAUSE_SILENT)
+		begin->timeout = (uint32) Max(timeout, step->in->election_timeout);
 }
 
 bool

@@ -22,7 +22,7 @@
  *		8	missing_bytes		8	last_commit
  *	4	promotion_idle_for
  *	8	ended_lease
- *	1	asks_for_wal, from release 1.7 on
+ *	1	asks_for_wal and 1 shuts_down, from release 1.7 on
  *
  * The message ends early if the remaining ones of these optional fields are 0.
  *
@@ -223,7 +223,8 @@ pgraft_policy_hear(PgraftPolicy *policy, raft_id from, const PgraftHealthMessage
 size_t
 pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned char *buffer)
 {
-	bool		has_lease_field = health_message->ended_lease != 0 || health_message->asks_for_wal;
+	bool		has_flags = health_message->asks_for_wal || health_message->shuts_down;
+	bool		has_lease_field = health_message->ended_lease != 0 || has_flags;
 	unsigned char *out = buffer;
 	int			i;
 
@@ -247,7 +248,9 @@ pgraft_health_message_encode(const PgraftHealthMessage *health_message, unsigned
 			out = put_u32(out, health_message->promotion_idle_for);
 		if (has_lease_field)
 			out = put_u64(out, health_message->ended_lease);
-		if (health_message->asks_for_wal)
+		if (has_flags)
+			out = put_u8(out, health_message->asks_for_wal);
+		if (health_message->shuts_down)
 			out = put_u8(out, 1);
 	}
 	else if (health_message->starts_sessions)
@@ -295,6 +298,7 @@ take_extensions(Reader reader, PgraftHealthMessage *health_message)
 			return;
 		health_message->ended_lease = take_u64(&reader);
 		health_message->asks_for_wal = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
+		health_message->shuts_down = reader.left > 0 && take_u8(&reader, 0xFF) == 1;
 	}
 }
 

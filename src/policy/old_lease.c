@@ -45,7 +45,8 @@ static const bool follows_lease[] = {
 	true,						/* no_space: likewise */
 	true,						/* no_sessions: likewise */
 	true,						/* log_blocked: likewise */
-	true						/* no_standbys: likewise */
+	true,						/* no_standbys: likewise */
+	false						/* shutdown */
 };
 
 StaticAssertDecl(lengthof(follows_lease) == PGRAFT_HA_LAST_CAUSE + 1, "each cause needs a row");
@@ -176,11 +177,14 @@ bool
 pgraft_policy_last_message(const PgraftPolicyInput *input, PgraftHealthMessage *health_message)
 {
 	const PgraftHaDocument *document = input->document;
+	const PgraftHaMember *primary = pgraft_ha_known_member(document, document->primary);
+	bool		is_promoted = document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING;
+	bool		ends_lease = !input->server.may_resume &&
+		is_self(input, is_promoted ? primary : find_holder(document));
 
 	memset(health_message, 0, sizeof(*health_message));
 	health_message->primary_heard_ago = health_message->worked_ago = PGRAFT_HEALTH_MESSAGE_NEVER;
-	health_message->ended_lease = document->primary_epoch;
-	if (document->phase == PGRAFT_HA_STEADY || document->phase == PGRAFT_HA_DRAINING)
-		return input->loaded && is_self(input, pgraft_ha_known_member(document, document->primary));
-	return input->loaded && is_self(input, find_holder(document));
+	health_message->ended_lease = ends_lease ? document->primary_epoch : 0;
+	health_message->shuts_down = input->server.shuts_down && is_self(input, primary);
+	return input->loaded && (ends_lease || health_message->shuts_down);
 }

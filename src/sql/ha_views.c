@@ -29,6 +29,7 @@
 #include "pgraft/processes.h"
 #include "pgraft/settings.h"
 
+#include "ha_views.h"
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_ha);
@@ -37,7 +38,6 @@ PG_FUNCTION_INFO_V1(pgraft_sql_ha_history);
 
 static Datum array_of_ids(const PgraftHaSyncSet *set);
 static void member_name(const PgraftMembers *members, uint32 id, char *name);
-static TimestampTz timestamp_of_unix(int64 microseconds);
 
 /* One row in HA mode, none otherwise. */
 Datum
@@ -94,13 +94,13 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_u64(&row, local.sync_generation);
 	pgraft_row_id(&row, document->switchover_from);
 	pgraft_row_id(&row, document->switchover_target);
-	pgraft_row_timestamp(&row, timestamp_of_unix(document->scheduled_at));
+	pgraft_row_timestamp(&row, pgraft_timestamp_of_unix(document->scheduled_at));
 	pgraft_row_id(&row, document->scheduled_target);
 	pgraft_row_string(&row, pgraft_ha_mode_name(document->mode));
 	pgraft_row_int(&row, document->wanted_k);
 	pgraft_row_u64(&row, document->maximum_lag);
 	pgraft_row_lsn(&row, document->primary_lsn);
-	pgraft_row_timestamp(&row, timestamp_of_unix(document->primary_lsn_at));
+	pgraft_row_timestamp(&row, pgraft_timestamp_of_unix(document->primary_lsn_at));
 
 	pgraft_row_id(&row, local.promoted_epoch);
 	pgraft_row_id(&row, end.epoch);
@@ -113,7 +113,7 @@ pgraft_sql_stat_ha(PG_FUNCTION_ARGS)
 	pgraft_row_u64(&row, pgraft_ha_failover_timeout(document, (raft_time) pgraft_failover_timeout));
 	pgraft_row_u64(&row, pgraft_ha_stall_timeout(document, (raft_time) pgraft_stall_timeout));
 	pgraft_row_int(&row, (int) document->backoff_steps);
-	pgraft_row_timestamp(&row, timestamp_of_unix(is_missed ? document->missed_at : 0));
+	pgraft_row_timestamp(&row, pgraft_timestamp_of_unix(is_missed ? document->missed_at : 0));
 	if (is_missed)
 		pgraft_row_string(&row, document->abort_reason);
 	else
@@ -232,8 +232,8 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 		pgraft_row_id(&row, entry->old_primary);
 		pgraft_row_id(&row, entry->new_primary);
 		pgraft_row_bool(&row, entry->promoted);
-		pgraft_row_timestamp(&row, timestamp_of_unix(entry->began_at));
-		pgraft_row_timestamp(&row, timestamp_of_unix(entry->ended_at));
+		pgraft_row_timestamp(&row, pgraft_timestamp_of_unix(entry->began_at));
+		pgraft_row_timestamp(&row, pgraft_timestamp_of_unix(entry->ended_at));
 		if (entry->promoted && entry->duration > 0)
 			pgraft_row_float(&row, (double) entry->duration / 1000.0);
 		else
@@ -248,7 +248,7 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 			pgraft_row_u64(&row, entry->lag);
 		else
 			pgraft_row_null(&row);
-		pgraft_row_string(&row, entry->promoted && entry->new_primary == 0 ? "source" : pgraft_ha_cause_name(entry->cause));
+		pgraft_row_string(&row, pgraft_ha_cause_of(entry));
 		pgraft_row_bool(&row, pgraft_epoch_accepts_loss(entry));
 		pgraft_row_bool(&row, entry->is_takeover);
 		if (entry->is_counted)
@@ -265,9 +265,14 @@ pgraft_sql_ha_history(PG_FUNCTION_ARGS)
 	return (Datum) 0;
 }
 
-/* 0 stays 0: not known. */
-static TimestampTz
-timestamp_of_unix(int64 microseconds)
+const char *
+pgraft_ha_cause_of(const PgraftHaEpoch *entry)
+{
+	return entry->promoted && entry->new_primary == 0 ? "source" : pgraft_ha_cause_name(entry->cause);
+}
+
+TimestampTz
+pgraft_timestamp_of_unix(int64 microseconds)
 {
 	if (microseconds == 0)
 		return 0;

@@ -37,7 +37,7 @@ static void log_command(PgraftNode *node, const PgraftHaCommand *command);
 static bool transfer(PgraftNode *node);
 static void move_votes(PgraftNode *node);
 static void send_health_message(PgraftNode *node, const PgraftHealthMessage *health_message, bool pads);
-static bool may_resume_as_primary(void);
+static bool starts_as_primary(void);
 
 static PgraftPolicy policy;
 static PgraftPolicyInput input;
@@ -200,10 +200,22 @@ void
 pgraft_ha_give_up_lease(PgraftNode *node)
 {
 	PgraftHealthMessage health_message;
+	bool		is_alive;
 
 	pgraft_ha_fence_now();
-	if (node->raft == NULL || node->net == NULL || node->installing || may_resume_as_primary())
+	if (node->raft == NULL || node->net == NULL || node->installing)
 		return;
+
+	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */
+	is_alive = PostmasterIsAliveInternal();
+	input.server.shuts_down = is_alive && pgraft_is_stopping();
+
+	/*
+	 * a running postmaster starts the worker again; an immediate shutdown
+	 * leaves the lease to expire
+	 */
+	input.server.may_resume = (is_alive && !input.server.shuts_down) ||
+		GetQuitSignalReason() != PMQUIT_NOT_SENT || starts_as_primary();
 
 	/* there may have been no step yet, or none since the engine was replaced */
 	input.raft = node->raft;
@@ -215,19 +227,13 @@ pgraft_ha_give_up_lease(PgraftNode *node)
 	pgraft_net_flush(node->net);
 }
 
-/*
- * Returns whether this server may get another lease for its epoch after this worker has exited.  A running
- * postmaster starts the worker again, and a server that ends before the first checkpoint after its promotion
- * starts as a primary (src/ha/start.c).
- */
+/* Returns whether the first checkpoint after the promotion may be missing.  If so, see src/ha/start.c. */
 static bool
-may_resume_as_primary(void)
+starts_as_primary(void)
 {
 	struct stat status;
 
-	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */
-	return (PostmasterIsAliveInternal() && !pgraft_is_stopping()) ||
-		lstat(pgraft_ha_path(PGRAFT_FILE_PROMOTION), &status) == 0 || errno != ENOENT;
+	return lstat(pgraft_ha_path(PGRAFT_FILE_PROMOTION), &status) == 0 || errno != ENOENT;
 }
 
 bool

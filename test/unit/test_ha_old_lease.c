@@ -146,7 +146,8 @@ test_causes(void)
 	for (int cause = PGRAFT_HA_CAUSE_SWITCHOVER; cause <= PGRAFT_HA_LAST_CAUSE; cause++)
 	{
 		bool		waits = cause == PGRAFT_HA_CAUSE_OPERATOR || cause == PGRAFT_HA_CAUSE_DEAD ||
-			cause == PGRAFT_HA_CAUSE_REMOVED || cause == PGRAFT_HA_CAUSE_NOT_PROMOTED;
+			cause == PGRAFT_HA_CAUSE_REMOVED || cause == PGRAFT_HA_CAUSE_NOT_PROMOTED ||
+			cause == PGRAFT_HA_CAUSE_SHUTDOWN;
 
 		begin();
 		begin_epoch(cause);
@@ -233,6 +234,44 @@ test_old_primary(void)
 	is_u64(wait_of(SUCCESSOR), LEASE_MS, "the report of another server with its id proves nothing");
 }
 
+/* Loses the primary, and returns the leader's proposal. */
+static PgraftHaBeginEpochCommand
+proposal_after(int format_version, bool shuts_down, bool reconnects)
+{
+	PgraftHealthMessage message;
+
+	begin();
+	pgraft_ha_document_set_format_version(&document, format_version);
+	hosts[OLD].input.server.shuts_down = shuts_down;
+	hosts[OLD].input.server.may_resume = true;
+	if (pgraft_policy_last_message(&hosts[OLD].input, &message))
+		tell(LEADER, OLD, &message);
+	ok(message.ended_lease == 0, "a server that may resume vouches for no lease");
+	hosts[LEADER].input.peers[0].up_since = reconnects ? cluster->now + 1 : 0;
+	hosts[LEADER].input.date = INT64CONST(1000000000);
+	cluster_isolate(cluster, OLD);
+	for (int i = 0; i < 1000 && hosts[LEADER].actions.command.kind != PGRAFT_HA_BEGIN_EPOCH; i++)
+		run(STEP_MS);
+	return hosts[LEADER].actions.command.as.begin_epoch;
+}
+
+static void
+test_shutdown(void)
+{
+	PgraftHaBeginEpochCommand proposal = proposal_after(PGRAFT_SINCE_EVIDENCE, false, false);
+
+	ok(proposal.cause == PGRAFT_HA_CAUSE_SILENT && proposal.timeout == ELECTION_MS &&
+	   llabs(hosts[LEADER].input.date - proposal.since - proposal.undetected_for) <= 100000,
+	   "a failover for silence has the last sign of life and the timeout");
+	is_u64(proposal_after(PGRAFT_SINCE_EVIDENCE, true, false).cause, PGRAFT_HA_CAUSE_SHUTDOWN,
+		   "silence after an announced shutdown is a shutdown");
+	is_u64(proposal_after(PGRAFT_SINCE_EVIDENCE, true, true).cause, PGRAFT_HA_CAUSE_SILENT,
+		   "the announcement does not count once the server has been back");
+	proposal = proposal_after(PGRAFT_SINCE_EVIDENCE - 1, true, false);
+	ok(proposal.cause == PGRAFT_HA_CAUSE_SILENT && strstr(proposal.reason, "shut down") != NULL,
+	   "in the format before, only the reason names the shutdown");
+}
+
 /* The leader's proposal of a new epoch awaits its commit, and the primary has left the configuration. */
 static void
 test_removed_while_deposed(void)
@@ -263,6 +302,7 @@ main(void)
 	test_changes_during_wait();
 	test_last_grant();
 	test_old_primary();
+	test_shutdown();
 	test_removed_while_deposed();
 	cluster_destroy(cluster);
 	return tap_done();

@@ -16,7 +16,7 @@ use Test::More;
 use Test2::API qw(test2_stack);
 
 # Whether the others notice the end of a primary before it is back or removed depends on timing, so these are one kind.
-my %kind = map { $_ => 'crash' } qw(dead restarted removed);
+my %kind = map { $_ => 'crash' } qw(dead shutdown restarted removed);
 
 # ----------------------------------------------------------------
 # Faults of the primary
