@@ -88,6 +88,7 @@ typedef struct CtlTourStop
 typedef struct CtlTour
 {
 	CtlOptions	admin;
+	char	   *cluster;		/* its number; NULL = there is no tour */
 	CtlTourStop *stops;
 	int			n_stops;
 	int			current;

@@ -51,6 +51,7 @@
 
 static char *this_machine(void);
 static bool is_writable(const CtlJob *job, PGconn *connection);
+static bool check_cluster(const CtlJob *job, PGconn *connection);
 static bool choose_schema(const CtlJob *job, PGconn *connection, const PGresult *session);
 static bool check_unpublished(const CtlJob *job, PGconn *connection);
 static bool read_rows(const CtlJob *job, PGconn *connection);
@@ -82,8 +83,10 @@ this_machine(void)
 	PgraftError ignored = {0};
 	const char *boot = pgraft_read_state_file("/proc/sys/kernel/random/boot_id", &ignored);
 	const char *processes = ctl_read_link("/proc/self/ns/pid");
+	const char *self = ctl_read_link("/proc/self");
 
-	if (boot == NULL || processes == NULL)
+	/* /proc can be that of another namespace */
+	if (boot == NULL || processes == NULL || self == NULL || ctl_number_of(self) != getpid())
 		return UNKNOWN_MACHINE;
 	return psprintf("%.*s/%s", (int) strspn(boot, "0123456789abcdef-"), boot, processes);
 }
@@ -106,6 +109,8 @@ ctl_prepare_job(void *argument)
 		tell(job, CTL_EVENT_HINT, "Give the connection string through which applications write.  With several hosts, it needs \"target_session_attrs=read-write\".");
 		return CTL_FAILED;
 	}
+	if (!check_cluster(job, connection))
+		return CTL_FAILED;
 	level = PQgetvalue(session, 0, 1);
 	if (strcmp(level, "off") == 0 || strcmp(level, "local") == 0)
 		tell(job, CTL_EVENT_NOTE,
@@ -114,6 +119,19 @@ ctl_prepare_job(void *argument)
 	is_done = choose_schema(job, connection, session) && ctl_create_table(job, connection);
 	PQfinish(connection);
 	return is_done ? CTL_OK : CTL_FAILED;
+}
+
+/* Refuses switchovers of another cluster than the one to which the drill would write. */
+static bool
+check_cluster(const CtlJob *job, PGconn *connection)
+{
+	const char *wanted = job->drill->tour.cluster;
+	const char *found = wanted != NULL ? ctl_query_current_cluster(connection, CTL_SLOW_SECONDS) : NULL;
+
+	if (wanted == NULL || (found != NULL && strcmp(found, wanted) == 0))
+		return true;
+	tell(job, CTL_EVENT_ERROR, "options --dbname and --admin do not lead to the same cluster");
+	return false;
 }
 
 /* Sends the schema before the table exists, so that the drill can drop it after an interruption. */

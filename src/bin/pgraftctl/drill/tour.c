@@ -33,11 +33,12 @@
 	" FROM m p, m, substring(m.tags, '(?:^|[ ,])(maintenance|delayed|old_version|nofailover)(?:$|[ ,])') t (tag)" \
 	" WHERE p.role = 'primary' AND p.state = 'steady' ORDER BY 3, 1"
 
-#define IS_STREAMING \
-	"SELECT EXISTS (SELECT FROM pg_stat_pgraft_ha_members WHERE node_id = %s AND (state = 'streaming' OR role = 'primary'))" \
-	" AND (SELECT phase = 'steady' AND next_sync_members IS NULL FROM pg_stat_pgraft_ha)"
+/* The primary, if no change is under way and member $1 is that primary or follows it. */
+#define SETTLED_PRIMARY \
+	"SELECT h.primary_id FROM pg_stat_pgraft_ha h, pg_stat_pgraft_ha_members m WHERE h.phase = 'steady'" \
+	" AND h.next_sync_members IS NULL AND m.node_id = $1::int AND (m.state = 'streaming' OR m.role = 'primary')"
 
-static PGresult *read_members(const CtlOptions *admin);
+static PGresult *read_members(CtlTour *tour);
 static bool choose_stops(CtlDrill *drill, const PGresult *members);
 static void finish_stop(CtlDrill *drill);
 static int	switch_over(void *argument);
@@ -57,7 +58,7 @@ ctl_plan_tour(CtlDrill *drill, const char *admin)
 		if (!ctl_is_conninfo(tour->admin.conninfo))
 			return ctl_fail("invalid connection string in option --admin");
 	}
-	members = read_members(&tour->admin);
+	members = read_members(tour);
 	if (members == NULL || (PQntuples(members) > 0 && PQgetvalue(members, 0, 5)[0] != 't'))
 	{
 		if (members != NULL)
@@ -79,15 +80,18 @@ ctl_plan_tour(CtlDrill *drill, const char *admin)
 
 /* Returns the rows of MEMBERS, or NULL after an error message.  Warns of logical slots that are at risk. */
 static PGresult *
-read_members(const CtlOptions *admin)
+read_members(CtlTour *tour)
 {
-	PGconn	   *connection = ctl_connect(admin);
+	PGconn	   *connection = ctl_connect(&tour->admin);
 	PGresult   *members = NULL;
 
 	if (connection != NULL && ctl_check_objects(connection))
 		members = ctl_read(connection, MEMBERS, 0, NULL, NULL);
 	if (PQntuples(members) > 0)
+	{
+		tour->cluster = ctl_query_current_cluster(connection, CTL_SLOW_SECONDS);
 		ctl_warn_of_slots(connection, CTL_RISK_SWITCHOVER, NULL);
+	}
 	PQfinish(connection);
 	return members;
 }
@@ -98,7 +102,7 @@ choose_stops(CtlDrill *drill, const PGresult *members)
 {
 	CtlTour    *tour = &drill->tour;
 
-	if (PQntuples(members) == 0)
+	if (PQntuples(members) == 0 || tour->cluster == NULL)
 		return ctl_fail("the cluster has no working primary");
 	for (int i = 0; i < PQntuples(members); i++)
 	{
@@ -174,6 +178,9 @@ switch_over(void *argument)
 {
 	const CtlTour *tour = argument;
 	const CtlTourStop *stop = &tour->stops[tour->current];
+	const char *id = stop->id;
+	CtlWait		wait = ctl_begin_wait(psprintf("%s to follow the primary", stop->name),
+									  CTL_SECONDS(tour->admin.timeout_seconds), CTL_POLL_MS);
 	PGconn	   *connection;
 	const char *primary;
 
@@ -181,10 +188,9 @@ switch_over(void *argument)
 	if (freopen("/dev/null", "w", stdout) == NULL)
 		return CTL_FAILED;
 	connection = ctl_connect_to_cluster(&tour->admin);
-	if (!ctl_wait_until(connection, psprintf(IS_STREAMING, stop->id), tour->admin.timeout_seconds,
-						psprintf("%s to follow the primary", stop->name)))
-		return CTL_FAILED;
-	primary = ctl_value_or_empty(ctl_read(connection, "SELECT primary_id FROM pg_stat_pgraft_ha", 0, NULL, CTL_OR_EXIT));
+	while ((primary = ctl_value(ctl_read(connection, SETTLED_PRIMARY, 1, &id, CTL_OR_EXIT))) == NULL)
+		if (!ctl_keep_waiting(&wait))
+			pg_fatal("member %s does not follow the primary", stop->name);
 	if (strcmp(primary, stop->id) != 0)
 		ctl_switch_over(connection, &tour->admin, stop->id, true);
 	PQfinish(connection);
