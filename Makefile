@@ -47,7 +47,7 @@ MODULE_big = pgraft
 EXTENSION = pgraft
 # The first two parts of PGRAFT_VERSION.  extension/README.md says how the SQL objects change.
 SQL_VERSION := $(shell sed -n "s/^default_version = '\(.*\)'/\1/p" $(SRC)pgraft.control)
-SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views ha_members sites prewarm proxies source health end
+SQL_TOPICS = begin roles membership cluster log kv kv_write kv_lease kv_changes kv_grants kv_usage statistics ha replay_wait settings ha_views ha_members audit sites prewarm proxies source health end
 DATA = $(call sources,extension/released/pgraft--*.sql extension/pgraft--*.sql)
 DATA_built = $(if $(filter %/pgraft--$(SQL_VERSION).sql,$(DATA)),,$(BUILD)/sql/pgraft--$(SQL_VERSION).sql)
 PGFILEDESC = "pgraft - Raft consensus inside PostgreSQL"

@@ -22,6 +22,7 @@
 #include "storage/shmem.h"
 #include "utils/guc.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/client_sockets.h"
 #include "pgraft/copy.h"
 #include "pgraft/crash_restart.h"
@@ -82,6 +83,7 @@ _PG_init(void)
 	pgraft_define_member_verifiers();
 	pgraft_define_removal_settings();
 	pgraft_define_switchover_settings();
+	pgraft_define_audit_settings();
 	pgraft_define_pooled_sessions();
 	define_settings();
 	pgraft_isolate_scratch_tablespaces();
@@ -215,6 +217,7 @@ request_shared_memory(void)
 		previous_request_hook();
 	RequestAddinShmemSpace(pgraft_shmem_size());
 	RequestAddinShmemSpace(pgraft_kv_shmem_size());
+	RequestAddinShmemSpace(pgraft_audit_shmem_size());
 	if (runs_ha)
 	{
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
@@ -244,6 +247,7 @@ start_shared_memory(void)
 	pgraft_check_shared_layouts(runs_ha || runs_http);
 	pgraft_create_shmem();
 	create_store();
+	pgraft_audit_create_shmem();
 	if (runs_http)
 		pgraft_http_create_shmem();
 	if (!runs_ha)

@@ -33,8 +33,10 @@ typedef enum PgraftCommandKind
 								 * from now on */
 	PGRAFT_COMMAND_FORMAT_VERSION,	/* expected = the cluster's format version
 									 * from now on (version.h) */
-	PGRAFT_COMMAND_STORE		/* value = encoded PgraftStoreCommand; needs
+	PGRAFT_COMMAND_STORE,		/* value = encoded PgraftStoreCommand; needs
 								 * PGRAFT_SINCE_LEASES */
+	PGRAFT_COMMAND_AUDIT		/* only a record, of a change that has no
+								 * command */
 } PgraftCommandKind;
 
 #define PGRAFT_COMMAND_HEADER_BYTES 40	/* encoded, before key and value */
@@ -50,6 +52,8 @@ typedef struct PgraftCommand
 	const char *key;
 	uint32		value_length;
 	const char *value;
+	uint32		record_length;	/* needs PGRAFT_SINCE_AUDIT_TRAIL */
+	const unsigned char *record;	/* for the audit trail (audit.h) */
 } PgraftCommand;
 
 /* Appends the encoded command; session and sequence may still be 0. */

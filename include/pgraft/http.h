@@ -38,6 +38,7 @@
 #define PGRAFT_HTTP_NAME_SIZE 64
 #define PGRAFT_HTTP_VALUE_SIZE 128
 #define PGRAFT_HTTP_MESSAGE_SIZE 256
+#define PGRAFT_HTTP_REASON_SIZE 501
 #define PGRAFT_HTTP_MAX_TAGS 8
 #define PGRAFT_HTTP_MAX_BODY 4096
 #define PGRAFT_HTTP_MAX_CHAIN (100 * 1024)	/* bytes, as between members; also
@@ -83,7 +84,7 @@ typedef struct PgraftHttpBody
 	char		fault[PGRAFT_HTTP_MESSAGE_SIZE];	/* the reason for that
 													 * status */
 	bool		present;		/* there is an object */
-	bool		has_keys;
+	bool		has_keys;		/* other than "reason" */
 	bool		pause;
 	bool		force;
 	bool		restart_pending;
@@ -92,6 +93,7 @@ typedef struct PgraftHttpBody
 	char		leader[PGRAFT_HTTP_VALUE_SIZE];
 	char		candidate[PGRAFT_HTTP_VALUE_SIZE];
 	char		scheduled_at[PGRAFT_HTTP_VALUE_SIZE];
+	char		reason[PGRAFT_HTTP_REASON_SIZE];
 } PgraftHttpBody;
 
 typedef struct PgraftHttpRequest

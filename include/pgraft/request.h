@@ -53,7 +53,8 @@ typedef struct PgraftSlot
 	int			timeout_ms;		/* how long the backend waits */
 	Latch	   *latch;			/* of the waiting backend */
 	uint32		length;			/* payload */
-	dsa_pointer payload;		/* when length > PGRAFT_SLOT_INLINE */
+	uint32		record_length;	/* an audit record, which follows it */
+	dsa_pointer payload;		/* when both exceed PGRAFT_SLOT_INLINE */
 	char		inline_payload[PGRAFT_SLOT_INLINE];
 	/* the answer */
 	int			result;			/* PgraftResult */

@@ -338,6 +338,8 @@ typedef struct PgraftCall
 	uint64		argument2;
 	const void *data;
 	size_t		length;
+	const struct PgraftAuditRecord *record; /* NULL, or what the audit trail
+											 * gets after a success */
 	int			timeout_ms;		/* 0 = pgraft.request_timeout */
 	/* out */
 	PgraftResult result;

@@ -87,8 +87,10 @@ enum PgraftFormatVersions
 	PGRAFT_SINCE_EPOCH_KINDS = 9,	/* the kind of an epoch is a field */
 	PGRAFT_SINCE_RESTORE_ORDERS = 9,	/* they replace the record of writes */
 	PGRAFT_SINCE_MEMBER_LOGINS = 9, /* a failed login makes a member unfit */
-	PGRAFT_SINCE_EVIDENCE = 9,	/* epochs explain themselves; the cause shutdown */
+	PGRAFT_SINCE_EVIDENCE = 9,	/* epochs explain themselves; the cause
+								 * shutdown */
 	PGRAFT_SINCE_ARCHIVER_FITNESS = 9,	/* an unusable archiver is a defect */
+	PGRAFT_SINCE_AUDIT_TRAIL = 9,	/* changes by people are recorded */
 
 	PGRAFT_FORMAT_VERSIONS_END	/* new ones go before this line */
 };

@@ -45,6 +45,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"marks", 0,
 		"The highest term and committed entry that each other member has had on disk, by which a [rollback](failover.md#rollbacks) is noticed."
 	},
+	[PGRAFT_FILE_AUDIT_OUTBOX] = {
+		"audit_outbox", 0,
+		"The [records of changes](changes.md) that this member has not yet delivered to the cluster."
+	},
 	[PGRAFT_FILE_ROLLED_BACK] = {
 		"rolled_back", 0,
 		"Exists until the log of a member that was rolled back, or accepted by an operator, has caught up."
@@ -172,6 +176,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 	[PGRAFT_FILE_RESTORE_LOCK] = {
 		"restore.lock", 0,
 		"Locked while `pgraftctl restore` runs."
+	},
+	[PGRAFT_FILE_RESTORE_NOTE] = {
+		"restore.note", 0,
+		"Who has last run `pgraftctl restore`, and why, for the [record of the change](changes.md)."
 	},
 	[PGRAFT_FILE_WAL_STATE] = {
 		"ha_state", DESCRIBES_DATA,

@@ -20,6 +20,7 @@
 #include "utils/ps_status.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -60,6 +61,22 @@ pgraft_ha_try_propose(PgraftHaCommand *command)
 	return pgraft_ha_try_propose_within(command, PROPOSE_TIMEOUT_MS);
 }
 
+/* Returns the audit record for the order of a restore, which a person has requested through a file. */
+static PgraftAuditRecord *
+describe_order(const PgraftHaCommand *command)
+{
+	PgraftAuditRecord *record = NULL;
+
+	if (command->kind == PGRAFT_HA_ORDER_RESTORE)
+		record = pgraft_audit_new("restore", command->member, NULL);
+	if (record == NULL)
+		return NULL;
+	record->texts[PGRAFT_AUDIT_INTERFACE] = "file";
+	record->texts[PGRAFT_AUDIT_ADDRESS] = "local";
+	pgraft_audit_read_note(record, pgraft_ha_read_file(pgraft_ha_path(PGRAFT_FILE_RESTORE_NOTE)));
+	return record;
+}
+
 bool
 pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 {
@@ -74,7 +91,7 @@ pgraft_ha_try_propose_within(PgraftHaCommand *command, int timeout_ms)
 		command->time = pgraft_unix_us();
 	PG_TRY();
 	{
-		int			result = pgraft_ha_propose(command, timeout_ms);
+		int			result = pgraft_ha_propose(command, describe_order(command), timeout_ms);
 
 		done = result == PGRAFT_HA_DONE || result == PGRAFT_HA_UNCHANGED;
 	}

@@ -31,7 +31,7 @@
 #define FORBIDDEN 403
 #define UNAUTHORIZED 401
 
-static bool is_member(const PgraftHttpRequest *request);
+static const char *find_member_name(const PgraftHttpRequest *request);
 static bool read_secret(char *secret);
 static bool take_line(const char *path, char *content, size_t length, char *secret);
 static bool is_equal(const char *a, const char *b);
@@ -43,7 +43,7 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	char		given[SECRET_SIZE];
 	bool		correct;
 
-	if (is_member(request))
+	if (find_member_name(request) != NULL)
 		return true;
 	answer->status = FORBIDDEN;
 	answer->type = PGRAFT_HTTP_TEXT;
@@ -77,8 +77,17 @@ pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, St
 	return false;
 }
 
-static bool
-is_member(const PgraftHttpRequest *request)
+const char *
+pgraft_http_login(const PgraftHttpRequest *request)
+{
+	const char *name = find_member_name(request);
+
+	return name != NULL ? name : request->user;
+}
+
+/* Returns the name of a member that the client's certificate has, or NULL. */
+static const char *
+find_member_name(const PgraftHttpRequest *request)
 {
 	PgraftMembers *members = palloc(sizeof(PgraftMembers));
 	const char *name;
@@ -88,8 +97,8 @@ is_member(const PgraftHttpRequest *request)
 	for (name = request->names; name < request->names + request->names_length; name += strlen(name) + 1)
 		for (j = 0; j < members->n_members; j++)
 			if (strcmp(name, members->members[j].member.name) == 0)
-				return true;
-	return false;
+				return name;
+	return NULL;
 }
 
 /* The first line; the rest of SECRET_SIZE bytes is zero.  False: there is none. */

@@ -32,6 +32,7 @@ typedef enum ValueType
 {
 	FLAG,
 	TEXT,
+	REASON,						/* a longer text, in any group */
 	MEMBER,						/* a name or an id */
 	UNSUPPORTED					/* Patroni knows the key; only null is
 								 * accepted */
@@ -46,6 +47,7 @@ typedef struct Key
 } Key;
 
 static const Key keys[] = {
+	{"reason", PGRAFT_HTTP_NO_KEYS, REASON, offsetof(PgraftHttpBody, reason)},
 	{"leader", PGRAFT_HTTP_SWITCHOVER_KEYS, MEMBER, offsetof(PgraftHttpBody, leader)},
 	{"candidate", PGRAFT_HTTP_SWITCHOVER_KEYS, MEMBER, offsetof(PgraftHttpBody, candidate)},
 	{"member", PGRAFT_HTTP_SWITCHOVER_KEYS, MEMBER, offsetof(PgraftHttpBody, candidate)},
@@ -148,7 +150,8 @@ take_key(void *state, char *name, bool is_null)
 	size_t		i = 0;
 
 	(void) is_null;
-	while (i < lengthof(keys) && (keys[i].group != reader->group || strcmp(keys[i].name, name) != 0))
+	while (i < lengthof(keys) && ((keys[i].group != reader->group && keys[i].type != REASON) ||
+								  strcmp(keys[i].name, name) != 0))
 		i++;
 	if (i == lengthof(keys))
 		refuse_key(reader, name);
@@ -158,7 +161,7 @@ take_key(void *state, char *name, bool is_null)
 	{
 		reader->key = &keys[i];
 		reader->seen[i] = true;
-		reader->body->has_keys = true;
+		reader->body->has_keys |= keys[i].type != REASON;
 	}
 	pfree(name);
 	return PGRAFT_JSON_CONTINUE;
@@ -183,17 +186,18 @@ store_value(Reader *reader, const char *token, JsonTokenType type)
 {
 	const Key  *key = reader->key;
 	char	   *field = (char *) reader->body + key->offset;
-	bool		is_text = (type == JSON_TOKEN_STRING && (key->type == TEXT || key->type == MEMBER)) ||
+	size_t		size = key->type == REASON ? PGRAFT_HTTP_REASON_SIZE : PGRAFT_HTTP_VALUE_SIZE;
+	bool		is_text = (type == JSON_TOKEN_STRING && key->type != FLAG && key->type != UNSUPPORTED) ||
 		(type == JSON_TOKEN_NUMBER && key->type == MEMBER);
 
 	if (key->type == FLAG && (type == JSON_TOKEN_TRUE || type == JSON_TOKEN_FALSE))
 		*(bool *) field = type == JSON_TOKEN_TRUE;
 	else if (!is_text)
 		refuse_type(reader);
-	else if (strlen(token) >= PGRAFT_HTTP_VALUE_SIZE)
-		refuse(reader->body, BAD_REQUEST, "the value of key \"%s\" is too long", key->name);
+	else if (strlen(token) >= size)
+		refuse(reader->body, BAD_REQUEST, "the value of key \"%s\" is too long: at most %zu bytes are allowed", key->name, size - 1);
 	else if (field[0] == '\0')
-		strlcpy(field, token, PGRAFT_HTTP_VALUE_SIZE);
+		strlcpy(field, token, size);
 	else if (token[0] != '\0' && strcmp(field, token) != 0)
 		refuse(reader->body, BAD_REQUEST, "keys \"candidate\" and \"member\" differ: give only one of them");
 }

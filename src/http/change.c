@@ -124,7 +124,7 @@ pgraft_http_change(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, S
 		ereport(LOG,
 				(errmsg("HTTP client \"%s\" requests a change: %s", request->address, request->path),
 				 errdetail("It is authenticated as \"%s\".",
-						   request->names_length > 0 ? request->names : request->user)));
+						   pgraft_http_login(request))));
 }
 
 static void
@@ -305,6 +305,9 @@ begin(const PgraftHttpRequest *request, PgraftHttpAnswer *answer, StringInfo tex
 	change->target = target;
 	strlcpy(change->at, body->scheduled_at, sizeof(change->at));
 	change->force = body->force;
+	strlcpy(change->login, pgraft_http_login(request), sizeof(change->login));
+	strlcpy(change->address, request->address, sizeof(change->address));
+	strlcpy(change->reason, body->reason, sizeof(change->reason));
 	change->status = 0;
 	pg_write_barrier();
 	pg_atomic_write_u32(&change->state, PGRAFT_HTTP_BUSY);

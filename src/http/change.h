@@ -41,6 +41,9 @@ typedef struct PgraftHttpChange
 	uint32		target;			/* member; 0 = the best */
 	char		at[PGRAFT_HTTP_VALUE_SIZE]; /* SCHEDULE: as it was given */
 	bool		force;			/* the target may be unfit */
+	char		login[PGRAFT_HTTP_NAME_SIZE];	/* for the audit trail */
+	char		address[PGRAFT_HTTP_NAME_SIZE];
+	char		reason[PGRAFT_HTTP_REASON_SIZE];
 	int			status;			/* of HTTP; 0 = not known */
 	char		text[1024];
 } PgraftHttpChange;

@@ -27,6 +27,7 @@
 #include "utils/guc.h"
 #include "utils/timestamp.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/compat.h"
 #include "pgraft/setting_syntax.h"
 #include "pgraft/prewarm.h"
@@ -48,6 +49,8 @@ extern Datum pgraft_sql_reinit_node(PG_FUNCTION_ARGS);
 
 #define POLL_MS 20
 #define TIME_EXAMPLE "Write a time like \"2030-01-31T23:00:00+01:00\" or \"2030-01-31 23:00 Europe/Paris\"."
+
+StaticAssertDecl(PGRAFT_HTTP_REASON_SIZE == PGRAFT_AUDIT_REASON_MAX + 1, "the limits of a reason differ");
 
 static void carry_out(PgraftHttpChange *change);
 static Datum call_switchover(const PgraftHttpChange *change, const TimestampTz *at);
@@ -90,8 +93,14 @@ static void
 carry_out(PgraftHttpChange *change)
 {
 	LOCAL_FCINFO(none, 0);
+	static PgraftAuditRecord client;
 	uint32		primary;
 
+	client.texts[PGRAFT_AUDIT_ROLE] = change->login;
+	client.texts[PGRAFT_AUDIT_INTERFACE] = "http";
+	client.texts[PGRAFT_AUDIT_ADDRESS] = change->address;
+	client.texts[PGRAFT_AUDIT_REASON] = change->reason;
+	pgraft_audit_set_client(&client);
 	InitFunctionCallInfoData(*none, NULL, 0, InvalidOid, NULL, NULL);
 	switch ((PgraftHttpAction) change->action)
 	{

@@ -298,6 +298,9 @@ extern void pgraft_http_answer(const PgraftHttpRequest *request, PgraftHttpAnswe
 
 /* ---- access.c ---- */
 
+/* Returns the name by which a client was admitted. */
+extern const char *pgraft_http_login(const PgraftHttpRequest *request);
+
 /* Returns whether the client may make changes.  If not, fills in status and text. */
 extern bool pgraft_http_admit(const PgraftHttpRequest *request, PgraftHttpAnswer *answer,
 							  StringInfo text);

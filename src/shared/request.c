@@ -24,6 +24,7 @@
 #include "storage/proc.h"
 #include "utils/memutils.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
@@ -304,6 +305,9 @@ push_free_slot(PgraftSlot *slot)
 static void
 fill_slot(PgraftSlot *slot, const PgraftCall *call, int timeout_ms)
 {
+	unsigned char record[PGRAFT_AUDIT_RECORD_MAX];
+	char	   *payload;
+
 	slot->taken = 0;
 	slot->kind = call->kind;
 	slot->sequence++;
@@ -320,16 +324,13 @@ fill_slot(PgraftSlot *slot, const PgraftCall *call, int timeout_ms)
 	slot->value = 0;
 	slot->flag = 0;
 	slot->detail[0] = '\0';
-	if (call->length <= PGRAFT_SLOT_INLINE)
-	{
-		if (call->length > 0)
-			memcpy(slot->inline_payload, call->data, call->length);
-	}
-	else
-	{
-		slot->payload = dsa_allocate(pgraft_dsa(), call->length);
-		memcpy(dsa_get_address(pgraft_dsa(), slot->payload), call->data, call->length);
-	}
+	slot->record_length = call->record != NULL ? (uint32) pgraft_audit_encode(call->record, record) : 0;
+	if (call->length + slot->record_length > PGRAFT_SLOT_INLINE)
+		slot->payload = dsa_allocate(pgraft_dsa(), call->length + slot->record_length);
+	payload = unconstify(void *, pgraft_slot_payload(slot));
+	if (call->length > 0)
+		memcpy(payload, call->data, call->length);
+	memcpy(payload + call->length, record, slot->record_length);
 }
 
 static void
@@ -692,7 +693,7 @@ pgraft_queue_take(int *slots, int max)
 const void *
 pgraft_slot_payload(PgraftSlot *slot)
 {
-	if (slot->length <= PGRAFT_SLOT_INLINE)
+	if (!DsaPointerIsValid(slot->payload))
 		return slot->inline_payload;
 	return dsa_get_address(pgraft_dsa(), slot->payload);
 }

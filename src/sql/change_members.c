@@ -50,6 +50,14 @@ static const struct
 	{"name", false, offsetof(ChangeFields, name)}
 };
 
+static const char *const actions[] = {
+	[RAFT_CHANGE_ADD] = "add",
+	[RAFT_CHANGE_REMOVE] = "remove",
+	[RAFT_CHANGE_PROMOTE] = "promote",
+	[RAFT_CHANGE_DEMOTE] = "demote"
+};
+
+static char *describe_changes(const struct raft_change *changes, int n);
 static int	read_changes(Jsonb *list, struct raft_change *changes);
 static void read_fields(JsonbContainer *object, ChangeFields *fields);
 static void keep_field(ChangeFields *fields, const char *name, const JsonbValue *value);
@@ -84,10 +92,26 @@ pgraft_sql_change_members(PG_FUNCTION_ARGS)
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_CHANGE_MEMBERS;
 	call.argument2 = pgraft_removal_flags();
+	call.record = pgraft_audit("change_members", n == 1 ? changes->member.id : 0, describe_changes(changes, n));
 	call.data = changes;
 	call.length = sizeof(struct raft_change) * (size_t) n;
 	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
+}
+
+/* Returns the details for the audit trail, such as "add 4, remove 2". */
+static char *
+describe_changes(const struct raft_change *changes, int n)
+{
+	const char *flags = pgraft_describe_removal();
+	StringInfoData details;
+
+	initStringInfo(&details);
+	for (int i = 0; i < n; i++)
+		appendStringInfo(&details, "%s%s %u", i > 0 ? ", " : "", actions[changes[i].type], changes[i].member.id);
+	if (flags != NULL)
+		appendStringInfo(&details, ", %s", flags);
+	return details.data;
 }
 
 static int
@@ -254,14 +278,9 @@ fill_change(const ChangeFields *fields, struct raft_change *change)
 static int
 action_type(const char *action)
 {
-	if (strcmp(action, "add") == 0)
-		return RAFT_CHANGE_ADD;
-	if (strcmp(action, "remove") == 0)
-		return RAFT_CHANGE_REMOVE;
-	if (strcmp(action, "promote") == 0)
-		return RAFT_CHANGE_PROMOTE;
-	if (strcmp(action, "demote") == 0)
-		return RAFT_CHANGE_DEMOTE;
+	for (int type = 0; type < (int) lengthof(actions); type++)
+		if (actions[type] != NULL && strcmp(action, actions[type]) == 0)
+			return type;
 	ereport(ERROR,
 			(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 			 errmsg("unrecognized action: \"%s\"", pnstrdup(action, RAFT_NAME_SIZE)),

@@ -49,7 +49,8 @@ PG_FUNCTION_INFO_V1(pgraft_sql_wait_for_leader);
 PG_FUNCTION_INFO_V1(pgraft_sql_wait_applied);
 
 static PgraftCall request(PgraftRequestKind kind, uint64 argument,
-						  const struct raft_member *member);
+						  const struct raft_member *member, const PgraftAuditRecord *record);
+static PgraftAuditRecord *audit_member(const char *action, const struct raft_member *member);
 
 /* ----------------------------------------------------------------
  * Changes
@@ -64,7 +65,7 @@ pgraft_sql_init(PG_FUNCTION_ARGS)
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
-	PG_RETURN_BOOL(request(PGRAFT_REQUEST_INIT, anyway ? 1 : 0, NULL).flag != 0);
+	PG_RETURN_BOOL(request(PGRAFT_REQUEST_INIT, anyway ? 1 : 0, NULL, NULL).flag != 0);
 }
 
 /* This member becomes a cluster of its own; what it has not is lost. */
@@ -78,6 +79,7 @@ pgraft_sql_recover(PG_FUNCTION_ARGS)
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_RECOVER;
 	call.timeout_ms = Max(pgraft_request_timeout, RECOVER_MS);
+	call.record = pgraft_audit("recover", (uint32) pgraft_node_id, NULL);
 	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }
@@ -96,7 +98,7 @@ pgraft_sql_add_node(PG_FUNCTION_ARGS)
 	member.role = pgraft_argument_role(fcinfo, 3);
 	pgraft_argument_name(fcinfo, 4, member.name);
 
-	(void) request(PGRAFT_REQUEST_ADD_MEMBER, member.id, &member);
+	(void) request(PGRAFT_REQUEST_ADD_MEMBER, member.id, &member, audit_member("add_member", &member));
 	PG_RETURN_BOOL(true);
 }
 
@@ -109,6 +111,7 @@ pgraft_sql_remove_node(PG_FUNCTION_ARGS)
 	pgraft_require_may_change();
 	call.argument = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_require_no_refused_wal((uint32) call.argument);
+	call.record = pgraft_audit("remove_member", (uint32) call.argument, pgraft_describe_removal());
 	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }
@@ -127,7 +130,7 @@ pgraft_sql_update_node(PG_FUNCTION_ARGS)
 	pgraft_argument_name(fcinfo, 3, member.name);
 	member.priority = -1;		/* keep */
 
-	(void) request(PGRAFT_REQUEST_UPDATE_MEMBER, member.id, &member);
+	(void) request(PGRAFT_REQUEST_UPDATE_MEMBER, member.id, &member, audit_member("update_member", &member));
 	PG_RETURN_BOOL(true);
 }
 
@@ -139,6 +142,7 @@ pgraft_sql_promote_learner(PG_FUNCTION_ARGS)
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
 	call.argument = pgraft_argument_node_id(fcinfo, 0);
+	call.record = pgraft_audit("promote_member", (uint32) call.argument, pgraft_describe_removal());
 	pgraft_call(&call);
 	PG_RETURN_BOOL(true);
 }
@@ -153,7 +157,7 @@ pgraft_sql_transfer_leadership(PG_FUNCTION_ARGS)
 	pgraft_require_may_change();
 	if (pgraft_has_argument(fcinfo, 0))
 		target = pgraft_argument_node_id(fcinfo, 0);
-	(void) request(PGRAFT_REQUEST_TRANSFER, target, NULL);
+	(void) request(PGRAFT_REQUEST_TRANSFER, target, NULL, pgraft_audit("transfer_leadership", target, NULL));
 	PG_RETURN_BOOL(true);
 }
 
@@ -162,18 +166,32 @@ pgraft_sql_step_down(PG_FUNCTION_ARGS)
 {
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	pgraft_require_may_change();
-	(void) request(PGRAFT_REQUEST_STEP_DOWN, 0, NULL);
+	(void) request(PGRAFT_REQUEST_STEP_DOWN, 0, NULL, pgraft_audit("step_down", 0, NULL));
 	PG_RETURN_BOOL(true);
 }
 
+/* Returns the audit record for a member that is added or updated. */
+static PgraftAuditRecord *
+audit_member(const char *action, const struct raft_member *member)
+{
+	const char *role = member->role != RAFT_ROLE_NONE ? psprintf("%s ", raft_role_name(member->role)) : "";
+	PgraftAuditRecord *record = pgraft_audit(action, member->id, psprintf("%sat %s:%u", role, member->address, member->port));
+
+	if (record != NULL && member->name[0] != '\0')
+		record->texts[PGRAFT_AUDIT_MEMBER_NAME] = member->name;
+	return record;
+}
+
 static PgraftCall
-request(PgraftRequestKind kind, uint64 argument, const struct raft_member *member)
+request(PgraftRequestKind kind, uint64 argument, const struct raft_member *member,
+		const PgraftAuditRecord *record)
 {
 	PgraftCall	call;
 
 	memset(&call, 0, sizeof(call));
 	call.kind = kind;
 	call.argument = argument;
+	call.record = record;
 	call.data = member;
 	call.length = (member != NULL) ? sizeof(*member) : 0;
 	pgraft_call(&call);

@@ -98,7 +98,7 @@ pgraft_sql_set_hba(PG_FUNCTION_ARGS)
 	command.value = check_rules(fcinfo, false);
 	command.value_length = (uint32) strlen(command.value);
 	command.expected = (uint64) PG_GETARG_INT64(1);
-	call = pgraft_propose(&command);
+	call = pgraft_propose_recorded(&command, pgraft_audit("set_hba", 0, NULL));
 	if (!call.flag)
 		PG_RETURN_NULL();
 	PG_RETURN_INT64((int64) call.value);

@@ -54,6 +54,7 @@ static void read_changes(FunctionCallInfo fcinfo, Changes *changes);
 static char **read_texts(FunctionCallInfo fcinfo, int argument, const char *name, int *n);
 static char *present_settings(uint64 *revision);
 static char *change_settings(const char *present, const Changes *changes);
+static char *list_names(const Changes *changes);
 static int	find_name(const Changes *changes, const char *name);
 
 /*
@@ -103,7 +104,7 @@ pgraft_sql_set_settings(PG_FUNCTION_ARGS)
 		command.key_length = strlen(PGRAFT_SETTINGS_KEY);
 		command.value = wanted;
 		command.value_length = (uint32) strlen(wanted);
-		call = pgraft_propose(&command);
+		call = pgraft_propose_recorded(&command, pgraft_audit("set_settings", 0, list_names(&changes)));
 		if (call.flag)
 			PG_RETURN_INT64((int64) call.value);
 	}
@@ -112,6 +113,25 @@ pgraft_sql_set_settings(PG_FUNCTION_ARGS)
 			 errmsg("other sessions changed the settings of the cluster at the same time"),
 			 errhint("Try again.")));
 	PG_RETURN_NULL();
+}
+
+/* Returns the names for the audit trail, which must never get a value. */
+static char *
+list_names(const Changes *changes)
+{
+	StringInfoData names;
+
+	initStringInfo(&names);
+	for (int i = 0; i < changes->n; i++)
+	{
+		const char *name = psprintf("%s%s%s", i > 0 ? ", " : "", changes->names[i], changes->values[i] == NULL ? " (reset)" : "");
+		const char *rest = psprintf(" and %d more", changes->n - i);
+
+		if (names.len + strlen(name) + strlen(rest) > PGRAFT_AUDIT_DETAILS_MAX)
+			return psprintf("%s%s", names.data, rest);
+		appendStringInfoString(&names, name);
+	}
+	return names.data;
 }
 
 Datum

@@ -18,6 +18,7 @@
 #include "postgres.h"
 
 #include "miscadmin.h"
+#include "pgtime.h"
 #include "storage/latch.h"
 #include "utils/builtins.h"
 #include "utils/guc.h"
@@ -63,6 +64,7 @@ static bool can_take_over(const PgraftHaMember *member);
 static bool is_better_target(const PgraftHaDocument *document, const PgraftHaMember *a,
 							 const PgraftHaMember *b);
 static char *list_sites(const PgraftHaDocument *document);
+static char *describe_schedule(TimestampTz at);
 static void warn_of_own_clock(int64 cluster_date);
 static int64 unix_of_timestamp(TimestampTz moment);
 
@@ -166,10 +168,11 @@ is_connected(uint32 id)
  * the same document yields it.
  */
 void
-pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command)
+pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command,
+						  const PgraftAuditRecord *record)
 {
 	PgraftHaDocument *copy = palloc(sizeof(PgraftHaDocument));
-	int			result = pgraft_ha_propose(command, 0);
+	int			result = pgraft_ha_propose(command, record, 0);
 	const char *why;
 
 	if (result == PGRAFT_HA_DONE || result == PGRAFT_HA_UNCHANGED)
@@ -297,7 +300,7 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 		command.as.schedule.delay = unix_of_timestamp(at) - command.time;
 		command.as.schedule.kind = kind;
 		warn_of_damage(command.member);
-		pgraft_propose_ha_command(document, &command);
+		pgraft_propose_ha_command(document, &command, pgraft_audit("schedule_switchover", command.member, describe_schedule(at)));
 		PG_RETURN_NULL();
 	}
 	command.as.switchover.timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
@@ -311,10 +314,21 @@ switch_over(FunctionCallInfo fcinfo, bool prewarms)
 	/* only now, because prewarming may have found it */
 	warn_of_damage(command.member);
 	command.time = pgraft_unix_us();
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("switchover", command.member, allow_unfit ? "forced" : NULL));
 
 	/* on the old primary the session ends here, with its server's demotion */
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, SWITCHOVER_SECONDS + 10));
+}
+
+/* Returns the details of a schedule for the audit trail. */
+static char *
+describe_schedule(TimestampTz at)
+{
+	pg_time_t	seconds = timestamptz_to_time_t (at);
+	char		date[64];
+
+	(void) pg_strftime(date, sizeof(date), "%Y-%m-%d %H:%M:%S", pg_gmtime(&seconds));
+	return psprintf("at %s UTC%s", date, allow_unfit ? ", forced" : "");
 }
 
 /* Warns if this server's now() is not the date by which a schedule is carried out. */
@@ -416,7 +430,7 @@ pgraft_sql_cancel_switchover(PG_FUNCTION_ARGS)
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	document = pgraft_begin_ha_command(&command, PGRAFT_HA_CANCEL_SCHEDULE);
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("cancel_switchover", document->scheduled_target, NULL));
 	PG_RETURN_BOOL(document->scheduled_at != 0);
 }
 
@@ -451,7 +465,8 @@ pgraft_sql_failover(PG_FUNCTION_ARGS)
 				sizeof(command.as.begin_epoch.reason));
 	}
 	pgraft_release_snapshot(fcinfo);
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command,
+							  pgraft_audit(command.kind == PGRAFT_HA_FORCE ? "forced_failover" : "failover", command.member, NULL));
 	PG_RETURN_INT32((int32) wait_for_primary(document, &command, FAILOVER_SECONDS));
 }
 
@@ -469,7 +484,7 @@ pgraft_sql_fence(PG_FUNCTION_ARGS)
 			sizeof(command.as.begin_epoch.reason));
 	if (document->primary == (uint32) pgraft_node_id)
 		pgraft_ha_fence_now();
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("fence", document->primary, NULL));
 	PG_RETURN_BOOL(true);
 }
 
@@ -479,7 +494,7 @@ set_paused(PgraftHaCommandKind kind)
 	PgraftHaCommand command;
 	PgraftHaDocument *document = pgraft_begin_ha_command(&command, kind);
 
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit(kind == PGRAFT_HA_PAUSE ? "pause" : "resume", 0, NULL));
 	return document->paused != (kind == PGRAFT_HA_PAUSE);
 }
 
@@ -528,7 +543,7 @@ pgraft_sql_commit_alone(PG_FUNCTION_ARGS)
 	command.as.sync_begin.generation = document->sync_generation;
 	command.as.sync_begin.next.n = 1;
 	command.as.sync_begin.next.members[0] = document->primary;
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("commit_alone", command.member, NULL));
 	PG_RETURN_BOOL(true);
 }
 

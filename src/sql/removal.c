@@ -59,6 +59,14 @@ pgraft_define_removal_settings(void)
 							   NULL, NULL, show_replacements);
 }
 
+const char *
+pgraft_describe_removal(void)
+{
+	if (replace_member)
+		return force_removal ? "for a replacement, forced" : "for a replacement";
+	return force_removal ? "forced" : NULL;
+}
+
 uint64
 pgraft_removal_flags(void)
 {

@@ -39,7 +39,7 @@ pgraft_sql_order_restore(PG_FUNCTION_ARGS)
 	command.member = pgraft_argument_node_id(fcinfo, 0);
 	command.as.order_restore.token = (uint64) PG_GETARG_INT64(1);
 	command.as.order_restore.previous = document->order.token;
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("restore", command.member, NULL));
 	PG_RETURN_VOID();
 }
 
@@ -56,7 +56,7 @@ pgraft_sql_cancel_restore(PG_FUNCTION_ARGS)
 
 	/* this server may be behind, so the leader is asked in any case */
 	command.as.cancel_restore.token = document->order.token;
-	if (pgraft_ha_propose(&command, 0) == PGRAFT_HA_DONE)
+	if (pgraft_ha_propose(&command, pgraft_audit("cancel_restore", document->order.member, NULL), 0) == PGRAFT_HA_DONE)
 		PG_RETURN_BOOL(true);
 	if (pgraft_ha_restoring_member(pgraft_copy_document()) != 0)
 		ereport(ERROR,

@@ -131,7 +131,7 @@ pgraft_sql_promote(PG_FUNCTION_ARGS)
 		refuse_promotion(obstacle, answers, culprit);
 	leave->accepts_loss = obstacle != PGRAFT_SOURCE_STOPPED;
 	command.member = document->relay;
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("promote", command.member, leave->accepts_loss ? "forced" : NULL));
 	PG_RETURN_BOOL(true);
 }
 
@@ -283,7 +283,7 @@ pgraft_sql_demote(PG_FUNCTION_ARGS)
 	command.as.source.serial = document->switchover_serial;
 	strlcpy(command.as.source.conninfo, source, sizeof(command.as.source.conninfo));
 	warn_of_slots(document, source);
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("demote", 0, allows_loss ? "forced" : NULL));
 	PG_RETURN_BOOL(document->phase != PGRAFT_HA_FOLLOWING);
 }
 
@@ -388,7 +388,7 @@ pgraft_sql_forget_source(PG_FUNCTION_ARGS)
 				 errmsg("the cluster still follows its source"),
 				 errhint("Promote it first.")));
 	command.as.source.serial = document->switchover_serial;
-	pgraft_propose_ha_command(document, &command);
+	pgraft_propose_ha_command(document, &command, pgraft_audit("forget_source", 0, NULL));
 	warn_of_slots(document, "");
 	PG_RETURN_BOOL(true);
 }

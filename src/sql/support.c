@@ -510,6 +510,14 @@ pgraft_require_may_change(void)
 PgraftCall
 pgraft_propose(const PgraftCommand *command)
 {
+	return pgraft_propose_recorded(command, NULL);
+}
+
+PgraftCall
+pgraft_propose_recorded(const PgraftCommand *command, const PgraftAuditRecord *record)
+{
+	unsigned char encoded[PGRAFT_AUDIT_RECORD_MAX];
+	PgraftCommand recorded = *command;
 	size_t		limit = (size_t) pgraft_max_entry_size * 1024;
 	size_t		needed = PGRAFT_COMMAND_HEADER_BYTES +
 		(size_t) command->key_length + command->value_length;
@@ -526,11 +534,18 @@ pgraft_propose(const PgraftCommand *command)
 				 errdetail("The command has %zu bytes; \"pgraft.max_entry_size\" allows %zu.",
 						   needed, limit)));
 
+	/* a record that might not fit gets an entry of its own */
+	memset(&call, 0, sizeof(call));
+	if (record != NULL && needed + sizeof(encoded) <= limit)
+	{
+		recorded.record = encoded;
+		recorded.record_length = (uint32) pgraft_audit_encode(record, encoded);
+	}
+	else
+		call.record = record;
 	initStringInfo(&buffer);
 	enlargeStringInfo(&buffer, (int) needed);
-	pgraft_command_encode(&buffer, command);
-
-	memset(&call, 0, sizeof(call));
+	pgraft_command_encode(&buffer, &recorded);
 	call.kind = PGRAFT_REQUEST_PROPOSE;
 	call.data = buffer.data;
 	call.length = (size_t) buffer.len;

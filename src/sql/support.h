@@ -17,6 +17,7 @@
 #include "fmgr.h"
 #include "funcapi.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/command.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/shmem.h"
@@ -136,6 +137,9 @@ extern void pgraft_require_may_change(void);
 /* Proposes a command, and returns the answer once this member has applied it. */
 extern PgraftCall pgraft_propose(const PgraftCommand *command);
 
+/* The same for a KV_CAS that the audit trail records if it succeeds.  The record may be NULL. */
+extern PgraftCall pgraft_propose_recorded(const PgraftCommand *command, const PgraftAuditRecord *record);
+
 /* ----------------------------------------------------------------
  * Rows: values are added column by column, so that a column without a value is
  * NULL and no position is counted manually.
@@ -247,8 +251,9 @@ extern bool pgraft_is_working_primary(void);
 /* Initializes a command of that kind for the current epoch.  Returns a copy of the document. */
 extern PgraftHaDocument *pgraft_begin_ha_command(PgraftHaCommand *command, PgraftHaCommandKind kind);
 
-/* Proposes the command, and raises ERROR with the reason if the document refuses it. */
-extern void pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command);
+/* Proposes the command with the result of pgraft_audit(), and raises ERROR if the document refuses it. */
+extern void pgraft_propose_ha_command(const PgraftHaDocument *document, const PgraftHaCommand *command,
+									  const PgraftAuditRecord *record);
 
 /*
  * Has the target of a switchover (0 = the best candidates) load the primary's pages, and waits for that.
@@ -258,6 +263,9 @@ extern void pgraft_await_prewarm(uint64 epoch, uint32 target);
 
 /* Returns the flags (removal.h) that the settings of this session give a removal. */
 extern uint64 pgraft_removal_flags(void);
+
+/* Returns those flags in words for the audit trail, or NULL if there are none. */
+extern const char *pgraft_describe_removal(void);
 
 /* Raises an error if the member keeps WAL files that the archive has refused, unless a flag is set. */
 extern void pgraft_require_no_refused_wal(uint32 member);

@@ -41,7 +41,7 @@ static PgraftCall query_position(FunctionCallInfo fcinfo);
 static PgraftHaDocument *require_data_member(uint32 id);
 static void require_other_votes(uint32 id);
 static void require_other_copies(PgraftHaDocument *document, uint32 id);
-static PgraftCall give_task(uint32 id, uint64 wanted);
+static PgraftCall give_task(uint32 id, uint64 wanted, const PgraftAuditRecord *record);
 
 static void
 require_ha(void)
@@ -93,7 +93,8 @@ pgraft_sql_restart_node(PG_FUNCTION_ARGS)
 				 errhint("Call pgraft_switchover() first, or use \"force\".  \"pgraftctl restart --rolling\" restarts all members, the primary last.")));
 	if (!force)
 		require_other_votes(id);
-	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_RESTART | (force ? PGRAFT_TASK_FORCE : 0)).index);
+	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_RESTART | (force ? PGRAFT_TASK_FORCE : 0),
+									  pgraft_audit("restart", id, force ? "forced" : NULL)).index);
 }
 
 Datum
@@ -113,7 +114,7 @@ pgraft_sql_reinit_node(PG_FUNCTION_ARGS)
 				 errhint("Call pgraft_switchover() first.")));
 	require_other_copies(document, id);
 	require_other_votes(id);
-	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_REINIT).index);
+	PG_RETURN_INT64((int64) give_task(id, PGRAFT_TASK_REINIT, pgraft_audit("reinit", id, NULL)).index);
 }
 
 Datum
@@ -134,8 +135,8 @@ pgraft_sql_maintain_node(PG_FUNCTION_ARGS)
 				 errmsg("member %u is the primary, and clients need it", id),
 				 pgraft_errremedy(PGRAFT_REMEDY_SWITCH_OVER),
 				 errhint("Call pgraft_switchover() first.")));
-	PG_RETURN_INT64((int64) give_task(id, begins ? PGRAFT_TASK_MAINTENANCE_ON :
-									  PGRAFT_TASK_MAINTENANCE_OFF).index);
+	PG_RETURN_INT64((int64) give_task(id, begins ? PGRAFT_TASK_MAINTENANCE_ON : PGRAFT_TASK_MAINTENANCE_OFF,
+									  pgraft_audit(begins ? "maintenance_on" : "maintenance_off", id, NULL)).index);
 }
 
 /*
@@ -213,7 +214,7 @@ require_other_copies(PgraftHaDocument *document, uint32 id)
 }
 
 static PgraftCall
-give_task(uint32 id, uint64 wanted)
+give_task(uint32 id, uint64 wanted, const PgraftAuditRecord *record)
 {
 	PgraftCall	call;
 
@@ -221,6 +222,7 @@ give_task(uint32 id, uint64 wanted)
 	call.kind = PGRAFT_REQUEST_TASK;
 	call.argument = id;
 	call.argument2 = wanted;
+	call.record = record;
 	if (pgraft_task_stops_server(wanted))
 		call.timeout_ms = Max(pgraft_request_timeout, 2 * PGRAFT_TASK_TURN_MS);
 	pgraft_call(&call);
@@ -241,7 +243,7 @@ pgraft_sql_node_task(PG_FUNCTION_ARGS)
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	id = pgraft_argument_node_id(fcinfo, 0);
 	require_ha();
-	call = give_task(id, PGRAFT_TASK_NONE);
+	call = give_task(id, PGRAFT_TASK_NONE, NULL);
 	if (sscanf(call.detail, "%d %d %n", &works, &pending, &begin) != 2 || begin == 0 ||
 		!pgraft_task_parse(&task, call.detail + begin))
 		memset(&task, 0, sizeof(task));
@@ -265,7 +267,7 @@ query_position(FunctionCallInfo fcinfo)
 	id = pgraft_argument_node_id(fcinfo, 0);
 	pgraft_require_preloaded();
 	pgraft_refuse_parallel();
-	return give_task(id, PGRAFT_TASK_POSITION);
+	return give_task(id, PGRAFT_TASK_POSITION, NULL);
 }
 
 Datum
@@ -300,11 +302,15 @@ pgraft_sql_node_position(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_take_over(PG_FUNCTION_ARGS)
 {
+	PgraftAuditRecord *record;
 	uint32		id;
 
 	pgraft_require_role(fcinfo, "pgraft_admin");
 	id = pgraft_argument_node_id(fcinfo, 0);
 	require_ha();
 	pgraft_require_may_change();
-	PG_RETURN_BOOL(give_task(id, PGRAFT_TASK_TAKE_OVER).index != 0);
+	record = pgraft_audit("take_over", id, NULL);
+	if (record != NULL)
+		record->is_takeover = true;
+	PG_RETURN_BOOL(give_task(id, PGRAFT_TASK_TAKE_OVER, record).index != 0);
 }

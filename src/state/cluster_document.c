@@ -31,6 +31,8 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
+#include "state_internal.h"
+
 static void record_begin(void);
 static void publish(void);
 static void log_transition(const PgraftHaCommand *command, PgraftHaResult outcome,
@@ -76,6 +78,7 @@ pgraft_ha_state_set_loaded(bool is_loaded)
 bool
 pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 {
+	uint64		epoch = document.epoch;
 	PgraftHaCommand command;
 	PgraftHaResult result;
 	const char *why;
@@ -89,6 +92,7 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 	{
 		record_begin();
 		pgraft_ha_state_obey();
+		pgraft_audit_follow(&command, document.epoch > epoch);
 		publish();
 		if (pgraft_ha_is_draining())
 			pgraft_kv_interrupt_watchers();

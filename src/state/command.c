@@ -23,11 +23,12 @@
  *	24		8		revision (KV_CAS: expected, KV_RAISE: new) or the format version,
  *					else zero
  *	32		4		value length V, in bytes
- *	36		4		zero
+ *	36		4		record length R, in bytes
  *	40		K		key (or prefix)
  *	40+K	V		value
+ *	40+K+V	R		who has requested the command (src/common/audit_record.c)
  *
- * The length of the whole is exactly 40 + K + V.  What each kind has:
+ * The length of the whole is exactly 40 + K + V + R.  What each kind has:
  *
  *	LOG					K = 0					V any
  *	KV_PUT, KV_CAS		K = 1..PGRAFT_KEY_MAX	V any
@@ -37,6 +38,9 @@
  *	HA					K = 0					V = 1.. (codec.c)
  *	STORE				K = 0					V = 1.. (src/store/codec.c)
  *	KV_RAISE, FORMAT_VERSION		K = 0					V = 0
+ *	AUDIT				K = 0					V = 0
+ *
+ * AUDIT has a record, and HA and KV_CAS may have one.
  *
  * A key has no zero byte.  A command has no checksum, because the log's records and
  * the network's frames have their own.
@@ -64,7 +68,7 @@
 #define OFFSET_SEQUENCE 16
 #define OFFSET_EXPECTED 24
 #define OFFSET_VALUE_LENGTH 32
-#define OFFSET_ZERO2 36
+#define OFFSET_RECORD_LENGTH 36
 
 static bool command_is_valid(const PgraftCommand *command);
 
@@ -87,12 +91,15 @@ pgraft_command_encode(StringInfo buffer, const PgraftCommand *command)
 	pgraft_put_u64(header + OFFSET_SEQUENCE, command->sequence);
 	pgraft_put_u64(header + OFFSET_EXPECTED, command->expected);
 	pgraft_put_u32(header + OFFSET_VALUE_LENGTH, command->value_length);
+	pgraft_put_u32(header + OFFSET_RECORD_LENGTH, command->record_length);
 
 	appendBinaryStringInfo(buffer, (char *) header, sizeof(header));
 	if (command->key_length > 0)
 		appendBinaryStringInfo(buffer, command->key, (int) command->key_length);
 	if (command->value_length > 0)
 		appendBinaryStringInfo(buffer, command->value, (int) command->value_length);
+	if (command->record_length > 0)
+		appendBinaryStringInfo(buffer, (const char *) command->record, (int) command->record_length);
 }
 
 void
@@ -105,13 +112,10 @@ pgraft_command_stamp(unsigned char *encoded, uint64 session, uint64 sequence)
 bool
 pgraft_command_decode(const unsigned char *data, size_t length, PgraftCommand *command)
 {
-	size_t		payload;
-
 	if (data == NULL || length < PGRAFT_COMMAND_HEADER_BYTES)
 		return false;
 	if (data[OFFSET_FORMAT] != COMMAND_FORMAT ||
-		data[OFFSET_ZERO] != 0 || data[OFFSET_ZERO + 1] != 0 ||
-		pgraft_get_u32(data + OFFSET_ZERO2) != 0)
+		data[OFFSET_ZERO] != 0 || data[OFFSET_ZERO + 1] != 0)
 		return false;
 
 	memset(command, 0, sizeof(*command));
@@ -121,15 +125,14 @@ pgraft_command_decode(const unsigned char *data, size_t length, PgraftCommand *c
 	command->expected = pgraft_get_u64(data + OFFSET_EXPECTED);
 	command->key_length = pgraft_get_u32(data + OFFSET_KEY_LENGTH);
 	command->value_length = pgraft_get_u32(data + OFFSET_VALUE_LENGTH);
-
-	/* subtract rather than add: the two lengths are not to be trusted yet */
-	payload = length - PGRAFT_COMMAND_HEADER_BYTES;
-	if (command->key_length > payload ||
-		command->value_length != payload - command->key_length)
+	command->record_length = pgraft_get_u32(data + OFFSET_RECORD_LENGTH);
+	if ((uint64) command->key_length + command->value_length + command->record_length !=
+		length - PGRAFT_COMMAND_HEADER_BYTES)
 		return false;
 
 	command->key = (const char *) data + PGRAFT_COMMAND_HEADER_BYTES;
 	command->value = command->key + command->key_length;
+	command->record = (const unsigned char *) command->value + command->value_length;
 	return command_is_valid(command);
 }
 
@@ -240,6 +243,8 @@ pgraft_command_name(const PgraftCommand *command)
 			return "kv_raise";
 		case PGRAFT_COMMAND_FORMAT_VERSION:
 			return "level";
+		case PGRAFT_COMMAND_AUDIT:
+			return "audit";
 	}
 	return NULL;
 }
@@ -268,6 +273,7 @@ command_is_valid(const PgraftCommand *command)
 		case PGRAFT_COMMAND_KV_RESET:
 		case PGRAFT_COMMAND_KV_RAISE:
 		case PGRAFT_COMMAND_FORMAT_VERSION:
+		case PGRAFT_COMMAND_AUDIT:
 			break;
 		case PGRAFT_COMMAND_HA:
 		case PGRAFT_COMMAND_STORE:
@@ -288,6 +294,9 @@ command_is_valid(const PgraftCommand *command)
 	else if (command->key_length != 0)
 		return false;
 
+	if (command->kind != PGRAFT_COMMAND_HA && command->kind != PGRAFT_COMMAND_KV_CAS &&
+		(command->record_length > 0) != (command->kind == PGRAFT_COMMAND_AUDIT))
+		return false;
 	if (!may_have_value && command->value_length != 0)
 		return false;
 	if (command->kind != PGRAFT_COMMAND_KV_CAS && command->kind != PGRAFT_COMMAND_KV_RAISE &&

@@ -15,16 +15,25 @@
  */
 #include "postgres.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/command.h"
 #include "pgraft/ha.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/version.h"
 
-/* Appends the encoded entry for the log. */
+static void encode_entry(StringInfo buffer, const PgraftHaCommand *command, const PgraftAuditRecord *record);
+
 void
 pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command)
 {
+	encode_entry(buffer, command, NULL);
+}
+
+static void
+encode_entry(StringInfo buffer, const PgraftHaCommand *command, const PgraftAuditRecord *record)
+{
+	unsigned char encoded[PGRAFT_AUDIT_RECORD_MAX];
 	unsigned char value[PGRAFT_HA_COMMAND_MAX];
 	PgraftHaCommand leveled = *command;
 	PgraftCommand outer;
@@ -35,11 +44,13 @@ pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command)
 	outer.kind = PGRAFT_COMMAND_HA;
 	outer.value = (const char *) value;
 	outer.value_length = (uint32) pgraft_ha_command_encode(&leveled, value);
+	outer.record = encoded;
+	outer.record_length = record != NULL ? (uint32) pgraft_audit_encode(record, encoded) : 0;
 	pgraft_command_encode(buffer, &outer);
 }
 
 int
-pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms)
+pgraft_ha_propose(const PgraftHaCommand *command, const PgraftAuditRecord *record, int timeout_ms)
 {
 	PgraftHaCommand stamped = *command;
 	StringInfoData buffer;
@@ -54,7 +65,7 @@ pgraft_ha_propose(const PgraftHaCommand *command, int timeout_ms)
 		stamped.incarnation = status.raft.incarnation;
 	}
 	initStringInfo(&buffer);
-	pgraft_ha_encode_entry(&buffer, &stamped);
+	encode_entry(&buffer, &stamped, record);
 	memset(&call, 0, sizeof(call));
 	call.kind = PGRAFT_REQUEST_PROPOSE;
 	call.data = buffer.data;

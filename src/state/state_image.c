@@ -16,7 +16,8 @@
  * are 64 bits, little-endian, unless they say otherwise.
  *
  *	header		8 bytes "pgraftS1", or "pgraftS2" when there is a document, or
- *				"pgraftS3" when the cluster has a format version (version.h)
+ *				"pgraftS3" when the cluster has a format version (version.h), or
+ *				"pgraftS4", which is "pgraftS3" with an audit trail
  *				applied index
  *				revision
  *				number of log commands applied
@@ -25,6 +26,7 @@
  *				number of keys
  *				length of the document, not 0; "pgraftS1": zero; "pgraftS3": this length
  *				(32 bits; 0 = no document) and the format version (32 bits)
+ *	trail		the audit trail (audit_trail.c)
  *	document	the cluster document (src/document/codec.c)
  *	session		session, sequence, and of its last command: index, value,
  *				flag; sessions are in the order of their last application
@@ -50,6 +52,7 @@
 #include "portability/instr_time.h"
 #include "utils/memutils.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/bytes.h"
 #include "pgraft/ha.h"
 #include "pgraft/kv_size.h"
@@ -62,9 +65,11 @@
 #define MAGIC_BEGIN "pgraftS1"
 #define MAGIC_BEGIN_HA "pgraftS2"
 #define MAGIC_BEGIN_FORMAT_VERSION "pgraftS3"
+#define MAGIC_BEGIN_AUDIT "pgraftS4"
 #define MAGIC_END "pgraftE1"
 #define MAGIC_BYTES 8
 #define HEADER_BYTES 64
+#define TRAIL_LENGTH_BYTES 4
 #define SESSION_BYTES 40
 #define KEY_BYTES 32			/* before the key itself */
 #define HAS_LEASE 0x80000000	/* in the key length */
@@ -91,6 +96,7 @@ typedef struct Saver
 typedef enum LoadPhase
 {
 	LOAD_HEADER,
+	LOAD_TRAIL,
 	LOAD_DOCUMENT,
 	LOAD_SESSIONS,
 	LOAD_KEYS,
@@ -117,6 +123,7 @@ static void save_sessions(void);
 static void save_key(const PgraftKvRecord *record);
 static size_t load_one(const unsigned char *data, size_t length);
 static bool load_header(const unsigned char *data);
+static size_t load_trail(const unsigned char *data, size_t length);
 static bool load_session(const unsigned char *data);
 static size_t fixed_bytes(const unsigned char *data);
 static void read_fixed(const unsigned char *data, PgraftKvRecord *record);
@@ -139,6 +146,8 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	unsigned char header[HEADER_BYTES];
 	unsigned char *document = palloc(PGRAFT_HA_DOCUMENT_MAX);
 	size_t		document_length = pgraft_ha_state_save(document);
+	size_t		trail_length;
+	const unsigned char *trail = pgraft_audit_save(&trail_length);
 
 	Assert(!saver.active);
 	saver.write = write;
@@ -148,7 +157,7 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	saver.hash = pgraft_state_hash();
 
 	memset(header, 0, sizeof(header));
-	memcpy(header, numbers.format_version > 0 ? MAGIC_BEGIN_FORMAT_VERSION :
+	memcpy(header, trail_length > 0 ? MAGIC_BEGIN_AUDIT : numbers.format_version > 0 ? MAGIC_BEGIN_FORMAT_VERSION :
 		   document_length > 0 ? MAGIC_BEGIN_HA : MAGIC_BEGIN, MAGIC_BYTES);
 	pgraft_put_u64(header + 8, numbers.applied_index);
 	pgraft_put_u64(header + 16, numbers.revision);
@@ -158,6 +167,7 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	pgraft_put_u64(header + 48, pgraft_kv_store_keys());
 	pgraft_put_u64(header + 56, document_length | (uint64) numbers.format_version << 32);
 	save_bytes(header, sizeof(header));
+	save_bytes(trail, trail_length);
 	save_bytes(document, document_length);
 	save_sessions();
 	pfree(document);
@@ -359,6 +369,8 @@ load_one(const unsigned char *data, size_t length)
 			good = load_header(data);
 			used = HEADER_BYTES;
 			break;
+		case LOAD_TRAIL:
+			return load_trail(data, length);
 		case LOAD_DOCUMENT:
 			if (length < loader.document_length)
 				return 0;
@@ -399,7 +411,8 @@ load_one(const unsigned char *data, size_t length)
 static bool
 load_header(const unsigned char *data)
 {
-	bool		has_format_version = memcmp(data, MAGIC_BEGIN_FORMAT_VERSION, MAGIC_BYTES) == 0;
+	bool		has_trail = memcmp(data, MAGIC_BEGIN_AUDIT, MAGIC_BYTES) == 0;
+	bool		has_format_version = has_trail || memcmp(data, MAGIC_BEGIN_FORMAT_VERSION, MAGIC_BYTES) == 0;
 	bool		has_document = memcmp(data, MAGIC_BEGIN_HA, MAGIC_BYTES) == 0;
 
 	if (!has_format_version && !has_document && memcmp(data, MAGIC_BEGIN, MAGIC_BYTES) != 0)
@@ -431,9 +444,25 @@ load_header(const unsigned char *data)
 	loader.keys_left = pgraft_get_u64(data + 48);
 	if (loader.sessions_left > PGRAFT_MAX_SESSIONS)
 		return false;
-	loader.phase = LOAD_DOCUMENT;
+	loader.phase = has_trail ? LOAD_TRAIL : LOAD_DOCUMENT;
 	load_next_phase();
 	return true;
+}
+
+/* Takes the audit trail off the front, and returns like load_one(). */
+static size_t
+load_trail(const unsigned char *data, size_t length)
+{
+	if (length < TRAIL_LENGTH_BYTES || length < Min(pgraft_get_u32(data), PGRAFT_AUDIT_TRAIL_BYTES))
+		return 0;
+	if (pgraft_get_u32(data) > PGRAFT_AUDIT_TRAIL_BYTES || !pgraft_audit_load(data, pgraft_get_u32(data)))
+	{
+		loader.phase = LOAD_FAILED;
+		return 0;
+	}
+	loader.phase = LOAD_DOCUMENT;
+	load_next_phase();
+	return pgraft_get_u32(data);
 }
 
 static bool
@@ -540,6 +569,11 @@ pgraft_state_scan_image(void (*read) (void *arg, void *to, size_t length), void 
 	reader->applied_index = pgraft_get_u64(header + 8);
 	reader->revision = pgraft_get_u64(header + 16);
 	skipped = pgraft_get_u32(header + 56) + pgraft_get_u64(header + 40) * SESSION_BYTES;
+	if (memcmp(header, MAGIC_BEGIN_AUDIT, MAGIC_BYTES) == 0)
+	{
+		read(arg, fixed, TRAIL_LENGTH_BYTES);
+		skipped += pgraft_get_u32(fixed) - TRAIL_LENGTH_BYTES;
+	}
 	enlargeStringInfo(&bytes, (int) skipped);
 	read(arg, bytes.data, skipped);
 	for (keys = pgraft_get_u64(header + 48); keys > 0; keys--)

@@ -1,8 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * state_internal.h
- *	  Internal declarations of the replicated state, for state_machine.c (commands) and
- *	  state_image.c (snapshots).  No other file includes this header.
+ *	  Internal declarations of the replicated state.  Only files of this folder include this header.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -11,6 +10,7 @@
 #ifndef PGRAFT_STATE_INTERNAL_H
 #define PGRAFT_STATE_INTERNAL_H
 
+#include "pgraft/ha_document.h"
 #include "pgraft/state_machine.h"
 
 /* The replicated state besides store, sessions and cluster document. */
@@ -40,5 +40,25 @@ extern void pgraft_state_record_newer(void);
 
 /* Logs the current error and releases all LWLocks, in a PG_CATCH block of the worker. */
 extern void pgraft_state_report_caught(MemoryContext context);
+
+/* ---- audit_trail.c ---- */
+
+/* Empties the audit trail. */
+extern void pgraft_audit_reset(void);
+
+/* Adds the record of a command that has just taken effect.  `epoch` is the document's before the command. */
+extern void pgraft_audit_add(const PgraftCommand *command, uint64 epoch);
+
+/* Links earlier changes to the epochs that they begin.  Called after each command that changes the document. */
+extern void pgraft_audit_follow(const PgraftHaCommand *command, bool began_epoch);
+
+/* Returns a digest of the trail, or 0 if it is empty. */
+extern uint64 pgraft_audit_digest(void);
+
+/* Returns the trail for a snapshot.  It begins with its length in 32 bits.  An empty one has no bytes. */
+extern const unsigned char *pgraft_audit_save(size_t *length);
+
+/* Replaces the trail by that of a snapshot.  Returns false if it is malformed. */
+extern bool pgraft_audit_load(const unsigned char *data, size_t length);
 
 #endif							/* PGRAFT_STATE_INTERNAL_H */

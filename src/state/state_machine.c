@@ -41,6 +41,7 @@
 static bool pass_over(uint64 index);
 static bool apply_normal(const struct raft_entry *entry, PgraftApplyResult *result);
 static bool apply_command(const PgraftCommand *command, PgraftApplyResult *result);
+static bool has_taken_effect(const PgraftCommand *command, const PgraftApplyResult *result);
 static bool apply_format_version(uint64 format_version);
 static bool apply_store(const PgraftCommand *command, PgraftApplyResult *result);
 static void prefetch_items(const PgraftStoreCommand *change);
@@ -71,6 +72,7 @@ pgraft_state_clear(void)
 	pgraft_kv_store_begin(0);
 	is_newer = false;
 	pgraft_ha_state_reset();
+	pgraft_audit_reset();
 	publish();
 	pgraft_kv_store_unlock();
 }
@@ -162,6 +164,7 @@ pass_over(uint64 index)
 static bool
 apply_normal(const struct raft_entry *entry, PgraftApplyResult *result)
 {
+	uint64		epoch = pgraft_ha_state_document()->epoch;
 	PgraftCommand command;
 
 	if (!pgraft_command_decode(entry->data, entry->length, &command))
@@ -179,8 +182,18 @@ apply_normal(const struct raft_entry *entry, PgraftApplyResult *result)
 
 	if (!apply_command(&command, result))
 		return false;
+	if (command.record_length > 0 && has_taken_effect(&command, result))
+		pgraft_audit_add(&command, epoch);
 	pgraft_session_record(command.session, command.sequence, result);
 	return true;
+}
+
+/* Returns whether a command with a record has changed something. */
+static bool
+has_taken_effect(const PgraftCommand *command, const PgraftApplyResult *result)
+{
+	return command->kind == PGRAFT_COMMAND_HA ? result->value == PGRAFT_HA_DONE :
+		command->kind != PGRAFT_COMMAND_KV_CAS || result->flag == PGRAFT_STORE_DONE;
 }
 
 /* False if this library cannot read all of the command. */
@@ -202,6 +215,8 @@ apply_command(const PgraftCommand *command, PgraftApplyResult *result)
 				pass_over(result->index);
 		case PGRAFT_COMMAND_FORMAT_VERSION:
 			return apply_format_version(command->expected);
+		case PGRAFT_COMMAND_AUDIT:
+			break;
 		default:
 			return apply_store(command, result);
 	}
@@ -305,6 +320,8 @@ pgraft_state_hash(void)
 	digest = pgraft_digest_u64(digest, state.log_chain);
 	if (pgraft_ha_state_digest() != 0)
 		digest = pgraft_digest_u64(digest, pgraft_ha_state_digest());
+	if (pgraft_audit_digest() != 0)
+		digest = pgraft_digest_u64(digest, pgraft_audit_digest());
 	if (state.format_version > 0)
 		digest = pgraft_digest_u64(digest, (uint64) state.format_version);
 	return digest;

@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
 
@@ -168,17 +169,19 @@ begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *reques
 	PgraftOperation *op;
 	static struct raft_change changes[RAFT_MAX_MEMBERS];
 	struct raft_member member;
-	int			kind = request->kind & ~PGRAFT_FORWARD_AGAIN;
+	int			kind = (uint16) request->kind & ~PGRAFT_FORWARD_AGAIN;
+	size_t		record_length = Min((uint32) request->kind >> PGRAFT_FORWARD_RECORD_SHIFT, request->length);
+	size_t		length = request->length - record_length;
 	int			n_changes = 0;
 	int			i;
 
 	memset(&member, 0, sizeof(member));
 	if (kind == PGRAFT_REQUEST_CHANGE_MEMBERS)
-		n_changes = pgraft_changes_decode(changes, request->data, request->length);
+		n_changes = pgraft_changes_decode(changes, request->data, length);
 	if (kind < PGRAFT_REQUEST_READ_BARRIER ||
 		(kind > PGRAFT_REQUEST_STEP_DOWN && n_changes == 0) ||
 		((kind == PGRAFT_REQUEST_ADD_MEMBER || kind == PGRAFT_REQUEST_UPDATE_MEMBER) &&
-		 !pgraft_member_decode(&member, request->data, request->length)))
+		 !pgraft_member_decode(&member, request->data, length)))
 	{
 		pgraft_send_reply(node, peer, request->request, PGRAFT_RESULT_INVALID, 0,
 						  "The leader does not understand the request.");
@@ -206,6 +209,8 @@ begin_for_member(PgraftNode *node, raft_id peer, const PgraftWireRequest *reques
 	op->argument2 = request->argument >> 32;
 	op->timeout = (raft_time) pgraft_request_timeout;
 	op->member = member;
+	if (record_length > 0 && record_length <= PGRAFT_AUDIT_RECORD_MAX)
+		pgraft_operation_keep_record(op, request->data + length, (uint32) record_length);
 	if (n_changes > 0)
 		pgraft_changes_keep(op, changes, n_changes);
 	if (kind == PGRAFT_REQUEST_ADD_MEMBER || kind == PGRAFT_REQUEST_CHANGE_MEMBERS)

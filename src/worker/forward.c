@@ -24,6 +24,7 @@
 
 #define RETRY_MS 20				/* refused for the moment: try again */
 
+static void attach_record(PgraftWireRequest *request, const PgraftOperation *op);
 static bool removes_us(const PgraftNode *node, const PgraftOperation *op);
 
 bool
@@ -70,6 +71,8 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 	}
 	if (op->again)
 		request.kind |= PGRAFT_FORWARD_AGAIN;
+	if (op->record != NULL && op->kind != PGRAFT_REQUEST_PROPOSE)
+		attach_record(&request, op);
 	length = pgraft_wire_request_bytes(&request);
 	buffer = pgraft_send_buffer(length);
 	pgraft_wire_encode_request(buffer, &request);
@@ -95,6 +98,23 @@ pgraft_forward(PgraftNode *node, PgraftOperation *op)
 	op->retry_at = node->now + (raft_time) pgraft_election_timeout;
 	node->status.proposals_forwarded++;
 	return true;
+}
+
+/*
+ * Appends the audit record to the data, until the end of the turn.  The leader delivers it too, because a
+ * member that has removed itself cannot.
+ */
+static void
+attach_record(PgraftWireRequest *request, const PgraftOperation *op)
+{
+	unsigned char *data = palloc(request->length + op->record_length);
+
+	if (request->length > 0)
+		memcpy(data, request->data, request->length);
+	memcpy(data + request->length, op->record, op->record_length);
+	request->data = data;
+	request->length += op->record_length;
+	request->kind |= (int) op->record_length << PGRAFT_FORWARD_RECORD_SHIFT;
 }
 
 bool

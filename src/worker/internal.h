@@ -22,6 +22,8 @@
 #ifndef PGRAFT_WORKER_INTERNAL_H
 #define PGRAFT_WORKER_INTERNAL_H
 
+#include <pthread.h>
+
 #include "pgraft/admission.h"
 #include "pgraft/command.h"
 #include "pgraft/flush.h"
@@ -211,6 +213,51 @@ extern void pgraft_rollback_receive(PgraftNode *node, const PgraftFrameHeader *h
  * if that could not be recorded.
  */
 extern bool pgraft_distrust_wal(bool has_forked);
+
+/* ---- lazy_file.c ---- */
+
+/* How long a worker that stops waits for a write. */
+#define PGRAFT_LAZY_FILE_SECONDS 1
+
+typedef struct PgraftLazyFile
+{
+	PgraftMemberFile name;
+	const unsigned char *contents;	/* must not change during a write */
+	int			fd;				/* -1 = closed */
+	bool		is_writing;
+	int			logged_error;
+	pthread_t	thread;
+	/* the thread uses these during a write */
+	size_t		size;
+	int			thread_fd;
+	int			error;			/* errno of the last write */
+} PgraftLazyFile;
+
+/* Opens or creates the file, and reads up to `size` bytes.  Returns their number. */
+extern size_t pgraft_lazy_file_open(PgraftLazyFile *file, void *data, size_t size);
+
+/* Begins to write so much of the contents.  The last write must have ended.  Returns false if it cannot. */
+extern bool pgraft_lazy_file_write(PgraftLazyFile *file, size_t size);
+
+/* Waits so long for a write, and logs the first of its failures.  Returns whether it has ended. */
+extern bool pgraft_lazy_file_finish(PgraftLazyFile *file, int seconds);
+
+/* Closes the file.  A write may continue. */
+extern void pgraft_lazy_file_close(PgraftLazyFile *file);
+
+/* ---- audit_outbox.c ---- */
+
+/* Keeps a copy of an encoded record until it is in the audit trail. */
+extern void pgraft_outbox_add(const unsigned char *record, size_t length);
+
+/* Forgets the record of a command that was applied. */
+extern void pgraft_outbox_applied(const PgraftCommand *command);
+
+/* Sends the records, and begins to write the file, if either is due.  The first call reads the file. */
+extern void pgraft_outbox_step(PgraftNode *node);
+
+/* Writes the last changes unless the disk hangs, and closes the file. */
+extern void pgraft_outbox_close(const PgraftNode *node);
 
 /* ---- mark_file.c ---- */
 
@@ -643,6 +690,8 @@ typedef struct PgraftOperation
 	struct raft_member member;	/* ADD, UPDATE */
 	struct raft_change *changes;	/* CHANGE_MEMBERS: n_changes of them */
 	int			n_changes;
+	unsigned char *record;		/* for the outbox after a success, or NULL */
+	uint32		record_length;
 	raft_index	goal;			/* CHANGE_MEMBERS, joining: see
 								 * measure_round() */
 	raft_time	round_started;
@@ -662,6 +711,9 @@ typedef struct PgraftOperation
 								 * ASKED: the deadline */
 	uint32		generation;		/* tells uses of one table entry apart */
 } PgraftOperation;
+
+/* Gives an operation a copy of an encoded audit record, unless its length is 0. */
+extern void pgraft_operation_keep_record(PgraftOperation *op, const unsigned char *record, uint32 length);
 
 /* Returns the number of active operations. */
 extern int	pgraft_operation_count(void);
@@ -750,6 +802,9 @@ extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id p
 
 /* In PgraftWireRequest.kind: the sender has sent this request before. */
 #define PGRAFT_FORWARD_AGAIN 0x100
+
+/* The upper half of PgraftWireRequest.kind is the length of an audit record, with which the data ends. */
+#define PGRAFT_FORWARD_RECORD_SHIFT 16
 
 /* Retries the operations that were with the old leader, or were waiting for one. */
 extern void pgraft_service_leader_changed(PgraftNode *node);

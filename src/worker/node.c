@@ -87,6 +87,7 @@ pgraft_node_close(PgraftNode *node)
 				 errdetail("No client was told that this write was done.")));
 	node->disk_stalled |= !whole;
 	pgraft_mark_file_close(node);
+	pgraft_outbox_close(node);
 	memset(&node->marks, 0, sizeof(node->marks));
 	node->flush = NULL;
 	node->disk_full = false;

@@ -168,6 +168,14 @@ pgraft_operation_begin(PgraftNode *node, PgraftOperation *op, int slot)
 	active[n_active++] = (int) (op - operations);
 }
 
+void
+pgraft_operation_keep_record(PgraftOperation *op, const unsigned char *record, uint32 length)
+{
+	if (length > 0)
+		op->record = memcpy(MemoryContextAlloc(TopMemoryContext, length), record, length);
+	op->record_length = length;
+}
+
 bool
 pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op)
 {
@@ -184,6 +192,7 @@ pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op)
 	orphan->orphan = true;
 	orphan->old_token = pgraft_operation_token(op);
 	op->changes = NULL;
+	op->record = NULL;
 	pgraft_operation_answer(node, op, PGRAFT_RESULT_UNKNOWN, NULL);
 	ereport(LOG,
 			(errmsg("pgraft continues a membership change although its client is no longer waiting")));
@@ -200,6 +209,9 @@ drop_operation(PgraftOperation *op)
 	if (op->changes != NULL)
 		pfree(op->changes);
 	op->changes = NULL;
+	if (op->record != NULL)
+		pfree(op->record);
+	op->record = NULL;
 	for (i = 0; i < n_active; i++)
 	{
 		if (active[i] == number)
@@ -258,6 +270,10 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		 (op->kind == PGRAFT_REQUEST_PROPOSE && (op->again || op->phase == PGRAFT_PHASE_APPLYING))))
 		result = PGRAFT_RESULT_UNKNOWN;
 
+	/* a command has a separate record only if it is a large KV_CAS */
+	if (op->record != NULL && result == PGRAFT_RESULT_OK &&
+		(op->kind != PGRAFT_REQUEST_PROPOSE || (slot != NULL && slot->flag == PGRAFT_STORE_DONE)))
+		pgraft_outbox_add(op->record, op->record_length);
 	if (op->orphan)
 	{
 		if (result == PGRAFT_RESULT_OK)

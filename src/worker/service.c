@@ -132,6 +132,8 @@ accept_requests(PgraftNode *node)
 			op->argument = slot->argument;
 			op->argument2 = slot->argument2;
 			op->timeout = (raft_time) slot->timeout_ms;
+			pgraft_operation_keep_record(op, (const unsigned char *) pgraft_slot_payload(slot) + slot->length,
+										 slot->record_length);
 			if (op->kind == PGRAFT_REQUEST_PROPOSE)
 			{
 				op->started_us = pgraft_boottime_us();
@@ -505,6 +507,7 @@ pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 		!pgraft_command_decode(entry->data, entry->length, &command))
 		return;
 	pgraft_store_quota_applied(&command);
+	pgraft_outbox_applied(&command);
 	if ((command.session & ~(uint64) 0xffff) != node->boot_session)
 		return;
 	number = (uint32) (command.session & 0xffff);

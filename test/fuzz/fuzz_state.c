@@ -8,7 +8,7 @@
  * keys and leases in that one.
  *
  * state_image.c belongs to the server.  This file is its surroundings: the store is an array, the
- * document is any bytes, and each state hash is accepted.
+ * document and the audit trail are any bytes, and each state hash is accepted.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -39,6 +39,8 @@ static ArrayStore *array;
 static StateNumbers loaded_numbers;
 static unsigned char document_bytes[PGRAFT_HA_DOCUMENT_MAX];
 static size_t document_size;
+static unsigned char trail_bytes[PGRAFT_AUDIT_TRAIL_BYTES];
+static size_t trail_size;
 static const PgraftKvVisitor *image_visitor;
 static uint32 n_visited;
 
@@ -94,7 +96,7 @@ pgraft_state_clear(void)
 	if (array != NULL)
 		array_store_free(array);
 	array = array_store_new(1);
-	document_size = 0;
+	document_size = trail_size = 0;
 	pgraft_session_reset();
 }
 
@@ -135,6 +137,21 @@ pgraft_ha_state_save(unsigned char *buffer)
 {
 	memcpy(buffer, document_bytes, document_size);
 	return document_size;
+}
+
+bool
+pgraft_audit_load(const unsigned char *data, size_t length)
+{
+	memcpy(trail_bytes, data, length);
+	trail_size = length;
+	return length >= TRAIL_LENGTH_BYTES;
+}
+
+const unsigned char *
+pgraft_audit_save(size_t *length)
+{
+	*length = trail_size;
+	return trail_bytes;
 }
 
 void
