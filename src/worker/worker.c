@@ -16,7 +16,9 @@
  */
 #include "postgres.h"
 
+#include <sys/time.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "libpq/pqsignal.h"
 #include "miscadmin.h"
@@ -25,6 +27,7 @@
 #include "postmaster/interrupt.h"
 #include "storage/ipc.h"
 #include "storage/latch.h"
+#include "storage/pmsignal.h"
 #include "storage/procsignal.h"
 #include "utils/guc.h"
 #include "utils/memutils.h"
@@ -38,11 +41,13 @@
 #include "internal.h"
 
 #define MAX_SLEEP_MS 1000
+#define QUIT_MS 250				/* to announce an immediate shutdown */
 #define N_WAIT_EVENTS 4			/* latch, postmaster, network, flush thread */
 
 PGDLLEXPORT void pgraft_consensus_main(Datum main_arg);
 
 static void set_up_process(void);
+static void handle_quit(SIGNAL_ARGS);
 static void worker_exit(int code, Datum arg);
 static void event_loop(void);
 static void run_turn(void);
@@ -56,6 +61,7 @@ static PgraftNode node;
 static WaitEventSet *wait_set = NULL;
 static int	wait_net_fd = -1;	/* in wait_set */
 static int	wait_flush_fd = -1;
+static volatile sig_atomic_t quits = false;
 
 void
 pgraft_consensus_main(Datum main_arg)
@@ -75,7 +81,14 @@ pgraft_consensus_main(Datum main_arg)
 	pgraft_peers_open(&node);
 	pgraft_publish(&node, true);
 	pgraft_queue_attach_worker();
+	if (pgraft_ha_shared != NULL)
+		pqsignal(SIGQUIT, handle_quit);
 	event_loop();
+	if (quits)
+	{
+		pgraft_ha_give_up_lease(&node);
+		_exit(2);
+	}
 
 	/* not 0, with which a worker that was terminated alone would stay away */
 	proc_exit(1);
@@ -92,6 +105,26 @@ set_up_process(void)
 	pqsignal(SIGHUP, SignalHandlerForConfigReload);
 	BackgroundWorkerUnblockSignals();
 	(void) pgraft_dsa();
+}
+
+/*
+ * Handles SIGQUIT.  After a crash the worker exits at once.  In an immediate shutdown it first ends its turn
+ * and announces the shutdown, which a handler cannot do within OpenSSL.  A timer ends it if that blocks, for
+ * example on a lock whose holder has exited.
+ */
+static void
+handle_quit(SIGNAL_ARGS)
+{
+	const struct itimerval limit = {.it_value = {.tv_usec = QUIT_MS * 1000}};
+	int			saved_errno = errno;
+
+	if (GetQuitSignalReason() != PMQUIT_FOR_STOP)
+		SignalHandlerForCrashExit(PGRAFT_SIGNAL_ARGUMENTS);
+	pqsignal(SIGALRM, SignalHandlerForCrashExit);
+	(void) setitimer(ITIMER_REAL, &limit, NULL);
+	quits = true;
+	SignalHandlerForShutdownRequest(PGRAFT_SIGNAL_ARGUMENTS);
+	errno = saved_errno;
 }
 
 /* before_shmem_exit: nobody may wait for an answer that does not come. */
