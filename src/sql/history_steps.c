@@ -375,7 +375,7 @@ add_loss(Change *change)
 		add_step(change, last, &step);
 		if (proof == PGRAFT_PROOF_SWITCHOVER)
 			return;
-		step = (Step) {.event = "scope", .detail = "the proof covers commits with synchronous_commit on or remote_apply"};
+		step = (Step) {.event = "scope", .detail = "the proof does not cover commits with synchronous_commit off, local or remote_write"};
 	}
 	add_step(change, last, &step);
 }

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * reports.c
- *	  pgraftctl history, settings and log: print the rows of one query each.
+ *	  pgraftctl settings and log: print the rows of one query each.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -18,41 +18,8 @@
 #include "cluster/cluster.h"
 #include "status/status.h"
 
-static void run_history(PGconn *connection, const CtlOptions *options);
 static void run_settings(PGconn *connection, const CtlOptions *options);
 static int	run_log(CtlOptions *options);
-
-/* A member that was removed has no name any more. */
-#define NEW_PRIMARY_NAME \
-	"(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = new_primary) AS new_primary_name"
-
-static const char *const data_query = "SELECT *, " NEW_PRIMARY_NAME " FROM pgraft_history";
-
-static const char *const table_query =
-"SELECT epoch, reason, old_primary, new_primary, " NEW_PRIMARY_NAME ", promoted, began_at, ended_at,"
-" round(duration)::text || ' ms' AS duration, timeline, fork_lsn,"
-" CASE WHEN lost_commits IS NOT NULL THEN format('%s commits, %s bytes', lost_commits, possible_loss)"
-" WHEN loss_accepted THEN coalesce('at least ' || nullif(possible_loss, 0)::text || ' bytes', 'unknown')"
-" END AS possible_loss, cause FROM pgraft_history";
-
-const CtlCommand ctl_cmd_history = {
-	.name = "history",
-	.group = CTL_GROUP_SHOW,
-	.arguments = "[CLUSTER]",
-	.summary = "show when and why the primary changed",
-	.details = "Shows the last 64 changes of the primary, oldest first: when and why each happened, "
-	"and how long it took.  That time includes the detection and any wait for members.\n"
-	"`old_primary` and `new_primary` are numbers of members.  `new_primary_name` is empty if "
-	"that member was removed.  `possible_loss` is empty unless acknowledged transactions may "
-	"have been lost: in async mode, or with `--allow-data-loss`.  It counts the WAL that is "
-	"known to be missing, or says `unknown`.  The old primary may have written more.  "
-	"After a takeover it shows the lost commits once the old site has returned.\n"
-	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
-	.example = "history -h db1",
-	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_FORMAT},
-	.only_prints = true,
-	.run_connected = run_history
-};
 
 /* The primary's values apply, and "pgraftctl settings" shows their defaults, too. */
 #define PRIMARY_SETTINGS \
@@ -102,13 +69,6 @@ const CtlCommand ctl_cmd_log = {
 	.only_prints = true,
 	.run = run_log
 };
-
-static void
-run_history(PGconn *connection, const CtlOptions *options)
-{
-	(void) ctl_print_query(connection, options->format == CTL_PRETTY ? table_query : data_query,
-						   options->format, NULL);
-}
 
 static void
 run_settings(PGconn *connection, const CtlOptions *options)
