@@ -25,6 +25,7 @@
 #include "cli/command.h"
 #include "cli/options.h"
 #include "cluster/cluster.h"
+#include "cluster/note.h"
 #include "config/config.h"
 #include "control/control.h"
 #include "drill/drill.h"
@@ -175,6 +176,7 @@ main(int argc, char **argv)
 	if (command == NULL)
 		return CTL_USAGE;
 	options.command_line = argv;
+	ctl_name_command(command->name);
 	code = run(command, &options);
 	if (code != CTL_OK || !(command->only_prints || options.check) || ctl_finish_output())
 		return code;

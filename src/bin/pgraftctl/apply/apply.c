@@ -23,6 +23,7 @@
 #include "adoption/adoption.h"
 #include "apply/apply.h"
 #include "cli/cli.h"
+#include "cluster/note.h"
 
 #define MAX_BUNDLE_BYTES (4 * MEGABYTE)
 #define LOCK_FILE "/run/pgraft-apply.lock"
@@ -124,7 +125,7 @@ const CtlCommand ctl_cmd_apply = {
 	.options = {
 		&create_option, &adopt_option, &undo_option, &restore_option, &from_option, CTL_OPTS_TARGET,
 		&loss_option, &yes_option,
-		&restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option
+		&restart_option, &ctl_opt_check, &format_option, &ctl_opt_json, &timeout_option, &ctl_opt_reason
 	},
 	.run = run_apply
 };
@@ -255,6 +256,8 @@ read_bundle(const char *path, CtlBundle *bundle)
 static void
 isolate(void)
 {
+	const char *note = ctl_note();
+
 	/* whoever can open the file can hold the lock */
 	int			lock = open(LOCK_FILE, O_RDONLY | O_CREAT | O_CLOEXEC, 0600);
 
@@ -263,7 +266,7 @@ isolate(void)
 	if (flock(lock, LOCK_EX | LOCK_NB) != 0)
 		pg_fatal("another \"pgraftctl apply\" is running on this machine");
 	if (clearenv() != 0 || setenv("PATH", "/usr/sbin:/usr/bin:/sbin:/bin", 1) != 0 ||
-		setenv("LC_ALL", "C.UTF-8", 1) != 0 || chdir("/") != 0)
+		setenv("LC_ALL", "C.UTF-8", 1) != 0 || setenv(CTL_NOTE_VARIABLE, note, 1) != 0 || chdir("/") != 0)
 		pg_fatal("could not reset the environment: %m");
 	(void) umask(S_IWGRP | S_IWOTH);
 	ctl_set_environment_aside();

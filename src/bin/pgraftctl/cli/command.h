@@ -63,6 +63,12 @@ typedef struct CtlOption
 	 * dash.  In that position the word remains the argument.
 	 */
 	bool		yields_to_value;
+
+	/*
+	 * The option was added to released commands, so an abbreviation means it
+	 * only if no other option matches.
+	 */
+	bool		yields_abbreviations;
 } CtlOption;
 
 typedef enum CtlGroup

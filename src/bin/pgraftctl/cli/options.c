@@ -22,6 +22,10 @@
 #include "pgraft/raft.h"
 #include "pgraft/site_name.h"
 
+#include "mb/pg_wchar.h"
+
+#include "pgraft/audit.h"
+
 #include "cli/cli.h"
 #include "util/spawn.h"
 
@@ -31,6 +35,7 @@
 #define MAX_NAME_LENGTH (NAMEDATALEN - sizeof("pgraft_"))
 
 static bool check_ports(CtlOptions *options, const char *value);
+static bool take_reason(CtlOptions *options, const char *value);
 static bool take_local_server(CtlOptions *options, const char *value);
 static bool take_own_port(CtlOptions *options, const char *value);
 static bool take_format(CtlOptions *options, const char *value);
@@ -291,6 +296,36 @@ const CtlOption ctl_opt_yes = {
 	.text = "skip the confirmation",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, yes)
 };
+
+const char *ctl_given_reason = "";
+
+const CtlOption ctl_opt_reason = {
+	.name = "reason", .argument = "TEXT",
+	.text = "say why, for `pgraftctl history`; at most 500 bytes",
+	.take = take_reason, .yields_abbreviations = true
+};
+
+/* Keeps the reason in UTF-8.  Text that is not valid UTF-8 is read by the locale, if possible. */
+static bool
+take_reason(CtlOptions *options, const char *value)
+{
+	size_t		length = strlen(value);
+	wchar_t    *wide = pg_malloc0(sizeof(wchar_t) * (length + 1));
+	unsigned char *converted = pg_malloc0(4 * length + 1);
+
+	(void) options;
+	if (pg_encoding_verifymbstr(PG_UTF8, value, (int) length) != (int) length &&
+		mbstowcs(wide, value, length + 1) != (size_t) -1)
+	{
+		value = (const char *) converted;
+		for (int i = 0; wide[i] != 0; i++)
+			converted += pg_utf_mblen(unicode_to_utf8((pg_wchar) wide[i], converted));
+	}
+	if (strlen(value) > PGRAFT_AUDIT_REASON_MAX)
+		return ctl_fail("the value of option \"--reason\" is too long: at most %d bytes are allowed", PGRAFT_AUDIT_REASON_MAX);
+	ctl_given_reason = value;
+	return true;
+}
 
 void
 ctl_default_options(CtlOptions *options)

@@ -125,6 +125,10 @@ extern const CtlOption ctl_opt_no_start;
 extern const CtlOption ctl_opt_check;
 extern const CtlOption ctl_opt_timeout;
 extern const CtlOption ctl_opt_yes;
+extern const CtlOption ctl_opt_reason;
+
+/* The value of --reason in UTF-8, or "". */
+extern const char *ctl_given_reason;
 
 /* For a command that works through any member: psql's options, or those that name a local server. */
 #define CTL_OPTS_CONNECTION \

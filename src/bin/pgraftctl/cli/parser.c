@@ -295,6 +295,7 @@ find_long(const CtlCommand *command, const char *word, int *matches)
 	const char *name = word + 2;
 	size_t		length = strcspn(name, "=");
 	const CtlOption *found = NULL;
+	const CtlOption *fallback = NULL;
 	const CtlOption *option;
 
 	*matches = 0;
@@ -307,10 +308,18 @@ find_long(const CtlCommand *command, const char *word, int *matches)
 			*matches = 1;
 			return option;
 		}
-		found = option;
-		(*matches)++;
+		if (option->yields_abbreviations)
+			fallback = option;
+		else
+		{
+			found = option;
+			(*matches)++;
+		}
 	}
-	return found;
+	if (found != NULL || fallback == NULL)
+		return found;
+	*matches = 1;
+	return fallback;
 }
 
 static const CtlOption *

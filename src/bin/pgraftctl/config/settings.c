@@ -29,6 +29,7 @@
 #include "pgraft/cluster_settings.h"
 
 #include "cli/cli.h"
+#include "cluster/note.h"
 #include "conf/conf.h"
 #include "config/config.h"
 #include "control/control.h"
@@ -389,7 +390,7 @@ store(PGconn *connection, const CtlOptions *options, const CtlSettings *changes,
 	  const CtlMember *members, int n)
 {
 	int			code;
-	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])", 2,
+	char	   *revision = ctl_value(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_set_settings($1::text[], $2::text[])"), 2,
 											   arrays_of(changes), &code));
 
 	for (int i = 0; i < n && revision != NULL; i++)

@@ -25,6 +25,7 @@
 #include "pgraft/hba_text.h"
 
 #include "cli/cli.h"
+#include "cluster/note.h"
 #include "conf/conf.h"
 #include "config/config.h"
 
@@ -108,7 +109,7 @@ static const CtlCommand edit_command = {
 	"`FILE`, replaces them with its text; `-` is standard input.  Shows the difference, and applies it "
 	"after a confirmation.",
 	.example = "hba edit -h db1 --yes rules.conf",
-	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run_connected = run_edit
 };
 
@@ -118,7 +119,7 @@ static const CtlCommand add_command = {
 	.summary = "add one rule",
 	.details = "Adds one rule, written as in `pg_hba.conf`.  If the rule exists, nothing is changed.",
 	.example = "hba add -h db1 'hostssl shop shop 10.0.0.0/8 scram-sha-256'",
-	.options = {CTL_OPTS_CONNECTION, &before_option, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &before_option, &dry_run_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_add
 };
 
@@ -128,7 +129,7 @@ static const CtlCommand remove_command = {
 	.summary = "remove one rule",
 	.details = "Removes one rule.  Give the rule itself, or the number of its line in `pgraftctl hba show`.",
 	.example = "hba remove -h db1 3",
-	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &dry_run_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_remove
 };
 
@@ -442,7 +443,7 @@ static bool
 store(PGconn *connection, const CtlOptions *options, const char *const *parameters,
 	  const CtlMember *members, int n)
 {
-	char	   *revision = ctl_value(ctl_query(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters,
+	char	   *revision = ctl_value(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)"), 2, parameters,
 											   CTL_OR_EXIT));
 	bool		all = true;
 

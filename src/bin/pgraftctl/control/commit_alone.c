@@ -12,6 +12,7 @@
  */
 #include "pgraftctl.h"
 
+#include "cluster/note.h"
 #include "control/control.h"
 
 static void run_commit_alone(PGconn *connection, const CtlOptions *options);
@@ -24,7 +25,7 @@ const CtlCommand ctl_cmd_commit_alone = {
 	"complete.  If the primary's machine is lost before then, so are these commits.",
 	.example = "commit-alone -h db1",
 	.see = "[when no standby confirms](../concepts/durability.md#when-no-standby-confirms)",
-	.options = {CTL_OPTS_CONNECTION},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason},
 	.run_connected = run_commit_alone
 };
 
@@ -32,6 +33,6 @@ static void
 run_commit_alone(PGconn *connection, const CtlOptions *options)
 {
 	(void) options;
-	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_commit_alone()", 0, NULL, CTL_OR_EXIT),
+	ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_commit_alone()"), 0, NULL, CTL_OR_EXIT),
 					  "Commits have a single copy until a standby has caught up.");
 }

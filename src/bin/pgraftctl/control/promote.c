@@ -17,6 +17,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "cluster/note.h"
 #include "control/control.h"
 #include "repair/repair.h"
 
@@ -68,7 +69,7 @@ const CtlCommand ctl_cmd_promote = {
 	"As in `patronictl`, the command is also called `promote-cluster`, and accepts the name of the cluster.",
 	.example = "promote -h db1",
 	.see = "[standby clusters](../deploy/standby-cluster.md#promote-the-cluster)",
-	.options = {CTL_OPTS_CONNECTION, &loss_option, &forget_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &loss_option, &forget_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_promote
 };
 
@@ -86,7 +87,7 @@ const CtlCommand ctl_cmd_demote = {
 	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
 	.example = "demote -h db1 --source host=old1,old2,old3",
 	.see = "[standby clusters](../deploy/standby-cluster.md#go-back)",
-	.options = {CTL_OPTS_CONNECTION, &source_option, &return_option, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &source_option, &return_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_demote
 };
 
@@ -109,7 +110,7 @@ run_promote(CtlOptions *options)
 
 	if (forget_source)
 	{
-		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_forget_source()", 0, NULL, CTL_OR_EXIT),
+		ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_forget_source()"), 0, NULL, CTL_OR_EXIT),
 						  "The cluster no longer watches its former source.");
 		return CTL_OK;
 	}
@@ -127,7 +128,7 @@ run_promote(CtlOptions *options)
 					   "This promotes {cluster}.  Transactions that only its source has will be lost.  Continue?" :
 					   "This promotes {cluster}, which then no longer follows its source.  Continue?");
 	ctl_allow_statements(options->timeout_seconds);
-	PQclear(ctl_query(connection, "SELECT pgraft_promote($1::bool)", 1, &allows, CTL_OR_EXIT));
+	PQclear(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_promote($1::bool)"), 1, &allows, CTL_OR_EXIT));
 	primary = await_value(connection, "a primary", "SELECT pgraft_get_primary()", options->timeout_seconds);
 	if (primary == NULL && ctl_await_archive(connection))
 		primary = await_value(connection, "a primary", "SELECT pgraft_get_primary()", options->timeout_seconds);
@@ -162,7 +163,8 @@ run_demote(CtlOptions *options)
 	primary = epoch != NULL ? connect_to_root(options, connection) : NULL;
 	grants = primary != NULL && ctl_value(ctl_read(primary, LACKS_STATISTICS, 0, NULL, CTL_OR_EXIT)) != NULL;
 	ctl_exit_unless(!grants || ctl_grant_statistics(primary));
-	result = ctl_try_query(connection, allow_data_loss ? "SELECT pgraft_demote($1, true)" : "SELECT pgraft_demote($1)",
+	result = ctl_try_query(connection,
+						   ctl_with_note(connection, allow_data_loss ? "SELECT pgraft_demote($1, true)" : "SELECT pgraft_demote($1)"),
 						   1, &options->source, CTL_USER_TIMEOUT);
 
 	/*

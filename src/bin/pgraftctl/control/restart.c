@@ -26,6 +26,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "cluster/note.h"
 #include "control/control.h"
 #include "repair/repair.h"
 #include "server/server.h"
@@ -125,7 +126,7 @@ const CtlCommand ctl_cmd_restart = {
 	.example = "restart -h db1 --rolling --pending",
 	.see = "[restart members](../operate/maintenance.md#restart-members)",
 	.options = {
-		CTL_OPTS_CONNECTION, &force_option, &rolling_option, &pending_option, &ctl_opt_timeout, &ctl_opt_yes
+		CTL_OPTS_CONNECTION, &force_option, &rolling_option, &pending_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.run = run_restart
 };
@@ -145,7 +146,7 @@ const CtlCommand ctl_cmd_reinit = {
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "reinit -h db1 db3 --timeout 30min",
 	.see = "[re-clone a standby](../operate/maintenance.md#re-clone-a-standby)",
-	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_REPAIR, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, CTL_OPTS_REPAIR, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.run = run_reinit
 };
 
@@ -160,7 +161,7 @@ const CtlCommand ctl_cmd_maintenance = {
 	"`ID` is the number or the name of a member.",
 	.example = "maintenance -h db1 db3 on",
 	.see = "[maintenance of one member](../operate/maintenance.md#maintenance-of-one-member)",
-	.options = {CTL_OPTS_CONNECTION, &ctl_opt_timeout},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason, &ctl_opt_timeout},
 	.run = run_maintenance
 };
 
@@ -181,6 +182,8 @@ run_restart(CtlOptions *options)
 		return ctl_wrong_usage("option --rolling cannot be used together with --force or a member");
 	if (!rolling && options->n_arguments == 0)
 		return ctl_wrong_usage("wrong number of arguments: \"pgraftctl restart ID\", or --rolling for all members");
+	if (rolling)
+		ctl_name_command("restart --rolling");
 	ctl_await_local_member(options);
 	ctl_connect_and_warn_of_slots(options, rolling ? CTL_RISK_SWITCHOVER : CTL_RISK_STOP,
 								  options->arguments[0]);
@@ -299,7 +302,7 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 		char	   *earlier = stops ? read_last_task(connection, request, id) : NULL;
 		bool		is_sent = PQstatus(connection) == CONNECTION_OK;
 		PGresult   *result =
-			ctl_try_query(connection, task_queries[request], 2, parameters, CTL_USER_TIMEOUT);
+			ctl_try_query(connection, ctl_with_note(connection, task_queries[request]), 2, parameters, CTL_USER_TIMEOUT);
 
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		{

@@ -25,6 +25,7 @@
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "cluster/dial.h"
+#include "cluster/note.h"
 #include "control/control.h"
 #include "repair/repair.h"
 
@@ -113,7 +114,7 @@ const CtlCommand ctl_cmd_switchover = {
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 db2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.see = "[a second site](../deploy/second-site.md)",
-	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &unfit_option, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &unfit_option, &ctl_opt_reason, &ctl_opt_yes},
 	.run = run_switchover
 };
 
@@ -148,7 +149,7 @@ const CtlCommand ctl_cmd_failover = {
 	"`ID` is the number or the name of a member.",
 	.example = "failover -h db2",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
-	.options = {CTL_OPTS_CONNECTION, &takeover_option, &loss_option, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &takeover_option, &loss_option, &ctl_opt_reason, &ctl_opt_yes},
 	.run = run_failover
 };
 
@@ -160,7 +161,7 @@ const CtlCommand ctl_cmd_pause = {
 	.details = "Stops automatic failovers and scheduled switchovers until `pgraftctl resume`.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "pause -h db1",
-	.options = {CTL_OPTS_CONNECTION},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason},
 	.run_connected = run_pause
 };
 
@@ -172,7 +173,7 @@ const CtlCommand ctl_cmd_resume = {
 	.details = "Ends a pause, so that automatic failovers and scheduled switchovers can happen again.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "resume -h db1",
-	.options = {CTL_OPTS_CONNECTION},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason},
 	.run_connected = run_resume
 };
 
@@ -222,7 +223,7 @@ run_switchover(CtlOptions *options)
 	if (allow_unfit)
 		PQclear(ctl_query(connection, "SET pgraft.allow_unfit = on", 0, NULL, CTL_OR_EXIT));
 	if (cancel)
-		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_cancel_switchover()", 0, NULL, CTL_OR_EXIT), "Cancelled.");
+		ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_cancel_switchover()"), 0, NULL, CTL_OR_EXIT), "Cancelled.");
 	else if (at != NULL)
 		schedule(connection, target);
 	else if (changes_site)
@@ -323,7 +324,7 @@ schedule(PGconn *connection, const char *target)
 	tzset();
 	if (localtime_r(&seconds, &fields) == NULL || strftime(local, sizeof(local), "%Y-%m-%d %H:%M:%S %Z", &fields) == 0)
 		strlcpy(local, "an unknown time", sizeof(local));
-	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)", 2, parameters, CTL_OR_EXIT),
+	ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_switchover($1::int, $2::timestamptz)"), 2, parameters, CTL_OR_EXIT),
 					  psprintf("Scheduled for %s (time zone %s).  On this machine that is %s.",
 							   parameters[1], PQgetvalue(moment, 0, 1), local));
 }
@@ -382,7 +383,7 @@ run_failover(CtlOptions *options)
 static void
 run_pause(PGconn *connection, const CtlOptions *options)
 {
-	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, CTL_OR_EXIT),
+	ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_pause()"), 0, NULL, CTL_OR_EXIT),
 					  psprintf("Paused.  No automatic failover happens until \"%s\".", ctl_command(options, "resume")));
 }
 
@@ -390,7 +391,7 @@ static void
 run_resume(PGconn *connection, const CtlOptions *options)
 {
 	(void) options;
-	ctl_print_outcome(ctl_query(connection, "SELECT pgraft_resume()", 0, NULL, CTL_OR_EXIT), "Resumed.");
+	ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_resume()"), 0, NULL, CTL_OR_EXIT), "Resumed.");
 }
 
 void
@@ -445,7 +446,7 @@ change_primary(PGconn *connection, Change *change)
 		if (change->another && join_switchover(connection, change))
 			return;
 	}
-	result = ctl_try_query(connection, change->sql, 1, &change->target,
+	result = ctl_try_query(connection, ctl_with_note(connection, change->sql), 1, &change->target,
 						   CTL_COMMAND_SECONDS + (change->another ? PGRAFT_PREWARM_WAIT_MS / 1000 : 0));
 	if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		report_outcome(change, PQgetvalue(result, 0, 0));

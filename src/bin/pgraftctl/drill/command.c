@@ -88,7 +88,7 @@ const CtlCommand ctl_cmd_drill = {
 	.see = "[the failover drill](../operate/drill.md)",
 	.options = {&dbname_option, &ctl_opt_host, &ctl_opt_server_port, &ctl_opt_psql_port, &ctl_opt_username,
 		&duration_option, &switchover_option, &admin_option, &ctl_opt_timeout, &format_option, &ctl_opt_json,
-	&ctl_opt_yes},
+	&ctl_opt_reason, &ctl_opt_yes},
 	.run = run_drill
 };
 

@@ -17,6 +17,7 @@
 
 #include "common/string.h"
 
+#include "cluster/note.h"
 #include "config/config.h"
 #include "datadir/datadir.h"
 #include "dump/dump.h"
@@ -195,7 +196,7 @@ load_rules(const Load *load)
 	PQclear(row);
 	if (strcmp(rules, present) == 0)
 		return;
-	row = ctl_try_query(load->connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)", 2, parameters, CTL_USER_TIMEOUT);
+	row = ctl_try_query(load->connection, ctl_with_note(load->connection, "SELECT pgraft_set_hba($1::bytea, $2::bigint)"), 2, parameters, CTL_USER_TIMEOUT);
 	refusal = ctl_has_state(row, "22023") ? ctl_refusal_of(load->connection, row) : NULL;
 	if (refusal == NULL && PQresultStatus(row) != PGRES_TUPLES_OK)
 		exit(ctl_report(load->connection, row));

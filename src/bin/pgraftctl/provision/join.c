@@ -43,6 +43,7 @@
 #include "pgraft/claim.h"
 
 #include "cli/cli.h"
+#include "cluster/note.h"
 #include "provision/provision.h"
 #include "repair/repair.h"
 #include "server/gate.h"
@@ -77,7 +78,7 @@ const CtlCommand ctl_cmd_join = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_username, &ctl_opt_password_file,
 		CTL_OPTS_MEMBER, &ctl_opt_server_certificate,
 		&ctl_opt_pg_port, &ctl_opt_socket_directory, &ctl_opt_role, &ctl_opt_site, &ctl_opt_with,
-		&ctl_opt_max_rate, &ctl_opt_timeout
+		&ctl_opt_max_rate, &ctl_opt_reason, &ctl_opt_timeout
 	},
 	.run = run_join
 };
@@ -254,8 +255,8 @@ add_member(const CtlJoin *join, PGconn *connection, bool *is_undone)
 
 	if (code != CTL_OK)
 		return code;
-	result = ctl_try_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
-						   " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)",
+	result = ctl_try_query(connection, ctl_with_note(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $5, $4)"
+													 " WHERE NOT EXISTS (SELECT 1 FROM pgraft_get_nodes() WHERE node_id = $1::int)"),
 						   5, parameters, CTL_USER_TIMEOUT);
 	*is_undone = ctl_has_state(result, "08001");
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)

@@ -18,6 +18,7 @@
 #include "pgraft/cluster_settings.h"
 #include "pgraft/site_name.h"
 
+#include "cluster/note.h"
 #include "provision/provision.h"
 
 #define ROLE_AND_SITE \
@@ -66,7 +67,7 @@ ctl_replace_predecessor(CtlJoin *join, PGconn *primary)
 		ctl_progress("Member %s at %s does not answer: this server replaces it.\n", join->id, endpoint);
 		if (!ctl_enable_setting(primary, "pgraft.replace_member"))
 			return false;
-		PQclear(ctl_query(primary, "SELECT pgraft_remove_node($1::int)", 1, &join->id, &code));
+		PQclear(ctl_query(primary, ctl_with_note(primary, "SELECT pgraft_remove_node($1::int)"), 1, &join->id, &code));
 	}
 	return code == CTL_OK && (join->is_witness || read_own_settings(join, primary));
 }

@@ -70,7 +70,7 @@ const CtlCommand ctl_cmd_leave = {
 	.see = "[leave the cluster](../deploy/manual-adoption.md#leave-the-cluster)",
 	.options = {
 		CTL_OPTS_SERVER, CTL_OPTS_FROM, &ctl_opt_from_port, &ctl_opt_username, &drop_extension_option,
-		&ctl_opt_timeout, &ctl_opt_yes
+		&ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.server = CTL_OWNS_SERVER,
 	.run = run_leave

@@ -14,6 +14,7 @@
 
 #include "pgraft/remedies.h"
 
+#include "cluster/note.h"
 #include "provision/provision.h"
 
 static void run_add(PGconn *connection, const CtlOptions *options);
@@ -40,7 +41,7 @@ const CtlCommand ctl_cmd_add = {
 	"In HA mode use `pgraftctl join` for a member with data, also after `remove`.  `add` "
 	"does not create a login role, so the member would get no WAL.",
 	.example = "add -h db1 2 10.0.0.2 7001",
-	.options = {CTL_OPTS_CONNECTION, &ctl_opt_role},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_role, &ctl_opt_reason},
 	.run_connected = run_add
 };
 
@@ -58,7 +59,7 @@ const CtlCommand ctl_cmd_remove = {
 	"`ID` is the number or the name of a member.  If its machine is being replaced, the command cancels that.",
 	.see = "[remove a member](../operate/maintenance.md#remove-a-member)",
 	.example = "remove -h db1 db3",
-	.options = {CTL_OPTS_CONNECTION, &force_option, &ctl_opt_yes},
+	.options = {CTL_OPTS_CONNECTION, &force_option, &ctl_opt_reason, &ctl_opt_yes},
 	.run = run_remove
 };
 
@@ -84,7 +85,7 @@ run_add(PGconn *connection, const CtlOptions *options)
 	if (has_joined[0] == 't')
 		printf("Member %s was already added.\n", options->arguments[0]);
 	else
-		ctl_print_outcome(ctl_query(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)", 4, parameters, CTL_OR_EXIT), "Added.");
+		ctl_print_outcome(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_add_node($1::int, $2, $3::int, $4)"), 4, parameters, CTL_OR_EXIT), "Added.");
 }
 
 static int
@@ -161,7 +162,7 @@ remove_member(PGconn *connection, const CtlOptions *options, const char *id, con
 
 	if (target == NULL)
 		return code;
-	result = ctl_try_query(connection, "SELECT pgraft_remove_node($1::int)", 1, &id, CTL_USER_TIMEOUT);
+	result = ctl_try_query(connection, ctl_with_note(connection, "SELECT pgraft_remove_node($1::int)"), 1, &id, CTL_USER_TIMEOUT);
 	may_be_done = PQstatus(connection) != CONNECTION_OK && PQntuples(target) > 0;
 
 	/* an interrupted command or a colleague may just have removed it */
@@ -243,8 +244,8 @@ ctl_move_member(const CtlOptions *options, const char *name, PGconn *connection)
 	};
 	int			code;
 
-	PQclear(ctl_query(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
-					  " FROM pgraft_get_nodes() WHERE node_id = $1::int"
-					  " AND (address, port) IS DISTINCT FROM ($2, $3::int)", 4, parameters, &code));
+	PQclear(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_update_node($1::int, $2, $3::int, $4)"
+												" FROM pgraft_get_nodes() WHERE node_id = $1::int"
+												" AND (address, port) IS DISTINCT FROM ($2, $3::int)"), 4, parameters, &code));
 	return code;
 }

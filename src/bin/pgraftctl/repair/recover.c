@@ -25,6 +25,7 @@
 
 #include <unistd.h>
 
+#include "cluster/note.h"
 #include "cluster/release.h"
 #include "repair/repair.h"
 #include "server/gate.h"
@@ -49,7 +50,7 @@ const CtlCommand ctl_cmd_recover = {
 	"confirmation, the command shows how much data each reachable member has.",
 	.example = "recover -D /srv/pg/data",
 	.see = "[disaster recovery](../operate/disaster-recovery.md)",
-	.options = {CTL_OPTS_SERVER, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {CTL_OPTS_SERVER, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
 	.server = CTL_FINDS_SERVER,
 	.run = run_recover
 };
@@ -215,13 +216,13 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
 	CtlWait		wait = ctl_begin_wait("the server to accept connections",
 									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
-	PGresult   *result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
+	PGresult   *result = ctl_try_query(connection, ctl_with_note(connection, recover), 0, NULL, CTL_COMMAND_SECONDS);
 
 	while (PQstatus(connection) != CONNECTION_OK && ctl_keep_waiting(&wait))
 	{
 		PQclear(result);
 		ctl_reset(connection);
-		result = ctl_try_query(connection, recover, 0, NULL, CTL_COMMAND_SECONDS);
+		result = ctl_try_query(connection, ctl_with_note(connection, recover), 0, NULL, CTL_COMMAND_SECONDS);
 	}
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		exit(ctl_report(connection, result));
@@ -274,7 +275,7 @@ become_primary(PGconn *connection, const CtlOptions *options, const char *began_
 		if (strcmp(answer, "force") == 0)
 		{
 			PQclear(result);
-			result = ctl_try_query(connection, force, 0, NULL, CTL_COMMAND_SECONDS);
+			result = ctl_try_query(connection, ctl_with_note(connection, force), 0, NULL, CTL_COMMAND_SECONDS);
 		}
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 			reason = pg_strdup(ctl_reason(connection));

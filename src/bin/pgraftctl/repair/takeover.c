@@ -22,6 +22,7 @@
 #include "pgraft/site_name.h"
 
 
+#include "cluster/note.h"
 #include "repair/repair.h"
 
 #define TAKEOVER_SECONDS 120	/* includes the replay of received WAL */
@@ -198,7 +199,7 @@ wait_for_site(PGconn *connection, const CtlOptions *options, const char *site, c
 static PGresult *
 request(PGconn *connection, const char *member, CtlWait *failover)
 {
-	PGresult   *result = ctl_try_query(connection, "SELECT pgraft_take_over($1::int)", 1, &member, CTL_COMMAND_SECONDS);
+	PGresult   *result = ctl_try_query(connection, ctl_with_note(connection, "SELECT pgraft_take_over($1::int)"), 1, &member, CTL_COMMAND_SECONDS);
 
 	if (PQntuples(result) != 1 || PQgetvalue(result, 0, 0)[0] == 't')
 		return result;
@@ -214,7 +215,7 @@ request(PGconn *connection, const char *member, CtlWait *failover)
 		return result;
 	PQclear(result);
 	*failover = ctl_begin_wait(NULL, CTL_SECONDS(FAILOVER_SECONDS), 0);
-	return ctl_try_query(connection, "SELECT pgraft_failover($1::int, true)", 1, &member, CTL_COMMAND_SECONDS);
+	return ctl_try_query(connection, ctl_with_note(connection, "SELECT pgraft_failover($1::int, true)"), 1, &member, CTL_COMMAND_SECONDS);
 }
 
 /*

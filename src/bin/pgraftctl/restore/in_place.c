@@ -23,6 +23,7 @@
 #include <unistd.h>
 
 #include "cluster/cluster.h"
+#include "cluster/note.h"
 #include "repair/repair.h"
 #include "restore/order.h"
 #include "server/gate.h"
@@ -253,7 +254,7 @@ hand_over(const InPlace *restore)
 	if (ctl_number_of(state->node) != restore->identity->node_id || ctl_count_items(state->ids) < 2)
 		return;
 	ctl_progress("Switching over, so that another member keeps the cluster's data ...\n");
-	result = ctl_try_query(primary, "SELECT pgraft_switchover()", 0, NULL, CTL_COMMAND_SECONDS);
+	result = ctl_try_query(primary, ctl_with_note(primary, "SELECT pgraft_switchover()"), 0, NULL, CTL_COMMAND_SECONDS);
 
 	/* the demotion may end this session before the answer */
 	if (!ctl_has_state(result, "55") && await_primary(restore, restore->identity->node_id, &successor))

@@ -23,6 +23,7 @@
 #include "pgraft/version.h"
 
 #include "cli/cli.h"
+#include "cluster/note.h"
 #include "restore/order.h"
 #include "server/server.h"
 
@@ -52,7 +53,7 @@ const CtlCommand ctl_cmd_cancel_restore = {
 	"Use it on any member if that command has ended without a result, or its machine is lost.",
 	.example = "cancel-restore -h db2",
 	.see = "[restore to a point in time](../operate/restore.md#restore-to-a-point-in-time)",
-	.options = {CTL_OPTS_CONNECTION},
+	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason},
 	.run_connected = run_cancel
 };
 
@@ -89,7 +90,8 @@ ctl_begin_order(const CtlOptions *options, const CtlIdentity *identity, uint32 t
 
 	/* a positive bigint */
 	token = token >> 1 | 1;
-	if (!take_lock())
+	if (!take_lock() ||
+		!ctl_write_file(pgraft_member_file_path(member.directory, PGRAFT_FILE_RESTORE_NOTE), ctl_note(), 0600))
 		return false;
 	ctl_end_on_signals();
 	handle_hangups(request_end);
@@ -151,7 +153,7 @@ bool
 ctl_place_order(PGconn *primary)
 {
 	const char *parameters[] = {psprintf("%d", member.node_id), psprintf(UINT64_FORMAT, token)};
-	PGresult   *result = ctl_try_query(primary, "SELECT pgraft_order_restore($1, $2)", 2, parameters,
+	PGresult   *result = ctl_try_query(primary, ctl_with_note(primary, "SELECT pgraft_order_restore($1, $2)"), 2, parameters,
 									   CTL_COMMAND_SECONDS);
 	CtlState	state;
 
@@ -260,7 +262,7 @@ try_cancel(void)
 		CtlState   *state = &search.candidates[i].state;
 
 		if (connection != NULL && ctl_order_state(state) == PGRAFT_ORDER_STANDS &&
-			ctl_succeeded(ctl_try_query(connection, "SELECT pgraft_cancel_restore()", 0, NULL, CTL_ANSWER_SECONDS)) &&
+			ctl_succeeded(ctl_try_query(connection, ctl_with_note(connection, "SELECT pgraft_cancel_restore()"), 0, NULL, CTL_ANSWER_SECONDS)) &&
 			ctl_query_state(connection, CTL_ANSWER_SECONDS, state))
 			(void) ctl_order_state(state);
 		is_replaced |= connection != NULL && state->writes && state->order.token != token;
@@ -272,7 +274,7 @@ try_cancel(void)
 static void
 run_cancel(PGconn *connection, const CtlOptions *options)
 {
-	const char *was_ordered = ctl_value_or_empty(ctl_query(connection, "SELECT pgraft_cancel_restore()", 0, NULL, CTL_OR_EXIT));
+	const char *was_ordered = ctl_value_or_empty(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_cancel_restore()"), 0, NULL, CTL_OR_EXIT));
 
 	(void) options;
 	printf(was_ordered[0] == 't' ? "The restore is cancelled, and clients can commit again.\n"

@@ -26,6 +26,7 @@
 
 #include "cli/cli.h"
 #include "cluster/cluster.h"
+#include "cluster/note.h"
 #include "datadir/datadir.h"
 #include "provision/provision.h"
 #include "upgrade/upgrade.h"
@@ -197,7 +198,7 @@ pause_cluster(const CtlOptions *options, CtlUpgrade *upgrade, PGconn *connection
 		return false;
 	upgrade->paused = strcmp(paused, "f") == 0;
 	return ctl_begin_upgrade(options, upgrade) &&
-		(!upgrade->paused || ctl_succeeded(ctl_query(connection, "SELECT pgraft_pause()", 0, NULL, NULL)));
+		(!upgrade->paused || ctl_succeeded(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_pause()"), 0, NULL, NULL)));
 }
 
 /*

@@ -26,6 +26,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cluster/note.h"
 #include "utils/pidfile.h"
 
 #include "pgraft/restored.h"
@@ -303,7 +304,7 @@ bool
 ctl_resume_cluster(const CtlOptions *options)
 {
 	PGconn	   *connection = ctl_connect_string(ctl_running_conninfo(options));
-	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, "SELECT pgraft_resume()", 0, NULL, NULL));
+	bool		done = connection != NULL && ctl_succeeded(ctl_query(connection, ctl_with_note(connection, "SELECT pgraft_resume()"), 0, NULL, NULL));
 
 	PQfinish(connection);
 	return done;

@@ -108,7 +108,7 @@ const CtlCommand ctl_cmd_upgrade = {
 	.options = {
 		CTL_OPTS_SERVER, &to_option, &new_data_option, &transfer_option, &no_dry_run_option,
 		&ctl_opt_username, &ctl_opt_check, &prepare_option, &keep_option, &finish_option,
-		&undo_option, &back_option, &loss_option, &ctl_opt_timeout, &ctl_opt_yes
+		&undo_option, &back_option, &loss_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
 	},
 	.server = CTL_OWNS_SERVER,
 	.run = run_upgrade
