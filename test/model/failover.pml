@@ -289,7 +289,7 @@ inline seal_and_report()
 /* pgraft_ha_reaches_report(): a member with less WAL than it has reported does not promote itself. */
 #define DECLINES(x)		(role[x] != ENDING && wal[x] < report[x] && RULE(own_report))
 
-/* pgraft_ha_choose(), pgraft_ha_assign(): any member may be chosen for which has_every_commit() holds. */
+/* choose(), pgraft_ha_assign(): any member may be chosen for which find_proof() finds one. */
 #define HAS_REPORTED(x)	(phase == SEALING && report[x] != 0)
 inline try_to_choose()
 {
