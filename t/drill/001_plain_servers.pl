@@ -199,6 +199,7 @@ sub former_primary
 	$drill = PgraftDrill->new(at($two, $one) . ' target_session_attrs=read-write');
 	my $table = table_on($one);
 
+	writes($one, 2);
 	sql($two, qq{SET default_transaction_read_only = off;\nCREATE TABLE $table (route int, number bigint);\nALTER TABLE $table OWNER TO "o'app"});
 	$two->append_conf('postgresql.auto.conf', "default_transaction_read_only = off\nsynchronous_standby_names = 'gone'");
 	$two->restart;

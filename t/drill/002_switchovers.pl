@@ -28,6 +28,8 @@ my @switch = ('--switchover', '--admin', "host=$sockets port=$port{1}");
 
 refusals();
 tour('directly', $direct, 'none', 2, 3, 1);
+is($cluster->query(1, q{SELECT string_agg(node_name, ' ' ORDER BY number) FROM pgraft_changes WHERE reason = 'drill'}),
+	'node2 node3 node1', 'the cluster records the drill as the reason of its switchovers');
 $cluster->run('pgraftctl', 'maintenance', 3, 'on', '-h', $sockets, '-p', $port{1});
 $cluster->eventually_is(1, q{SELECT tags ~ 'maintenance' FROM pg_stat_pgraft_ha_members WHERE node_id = 3}, 't', 'a member is in maintenance');
 through_proxy($_) for qw(session transaction);
@@ -112,7 +114,9 @@ sub crash
 {
 	my $old = $cluster->wait_stable(repair => 1);
 	my $drill = PgraftDrill->new($direct);
+	my $table = $cluster->query($old, 'SELECT relname ' . PgraftDrill::TABLES);
 
+	$cluster->wait_until('the drill has written 30 rows', sub { $cluster->query($old, "SELECT count(*) FROM $table") >= 30 });
 	$cluster->kill9($old);
 	$drill->tells(qr/writing to 127.0.0.1:(?!$port{$old})\d+ after an outage/);
 	my ($verdict, $report) = $drill->verdict('INT');

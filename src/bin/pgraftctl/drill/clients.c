@@ -25,6 +25,8 @@
 /* The other clients must not cause serialization failures of the application's writer. */
 #define PROBE "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
 
+#define SERVER_IDENTITY "pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())"
+
 typedef struct Client
 {
 	const CtlJob *job;
@@ -60,7 +62,7 @@ ctl_reader_job(void *argument)
 static int
 repeat(Client *client, bool (*step) (Client *))
 {
-	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, 0);
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, APPLICATION_PAUSE_MS);
 
 	do
 	{
@@ -73,7 +75,8 @@ repeat(Client *client, bool (*step) (Client *))
 			PQfinish(client->connection);
 			client->connection = NULL;
 		}
-		wait.poll_ms = client->is_application ? APPLICATION_PAUSE_MS : has_worked ? PROBE_PAUSE_MS : PROBE_RETRY_MS;
+		if (!client->is_application)
+			wait.poll_ms = has_worked ? PROBE_PAUSE_MS : PROBE_RETRY_MS;
 	} while (ctl_keep_waiting(&wait));
 	PQfinish(client->connection);
 	return CTL_OK;
@@ -90,7 +93,8 @@ connect_client(Client *client)
 	client->is_ready = client->is_application;
 	if (PQstatus(connection) != CONNECTION_OK)
 		return ctl_send_error(job, CTL_EVENT_ERROR, connection, NULL);
-	ctl_send_event(job, (CtlEvent) {.kind = CTL_EVENT_CONNECTED}, ctl_address_name(PQhost(connection), PQport(connection)));
+	ctl_send_event(job, (CtlEvent) {.kind = CTL_EVENT_CONNECTED},
+				   ctl_address_name(PQhost(connection), PQport(connection)));
 	return true;
 }
 
@@ -136,7 +140,7 @@ read_rows(Client *client)
 	result = look(client, "", &event.sight);
 	client->is_ready = PQntuples(result) == 1 && PQgetvalue(result, 0, 0)[0] == 't';
 	if (client->is_ready)
-		ctl_send_event(client->job, event, NULL);
+		ctl_send_event(client->job, event, PQgetvalue(result, 0, 1));
 	return ctl_succeeded(result);
 }
 
@@ -147,8 +151,7 @@ inspect_server(Client *client, bool is_reader)
 	const char *table = client->job->drill->table;
 	char	   *literal = PQescapeLiteral(client->connection, table, strlen(table));
 	PGresult   *row = PQexec(client->connection,
-							 psprintf(PROBE "SELECT " CTL_IS_WRITABLE ", pg_catalog.to_regclass(%s),"
-									  " pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())",
+							 psprintf(PROBE "SELECT " CTL_IS_WRITABLE ", pg_catalog.to_regclass(%s), " SERVER_IDENTITY,
 									  literal != NULL ? literal : "NULL"));
 
 	PQfreemem(literal);
@@ -169,7 +172,8 @@ static PGresult *
 look(const Client *client, const char *before, CtlSight *sight)
 {
 	const CtlDrill *drill = client->job->drill;
-	const char *sql = psprintf("%s%sSELECT " CTL_IS_WRITABLE, client->is_application ? "" : PROBE, before);
+	const char *sql = psprintf("%s%sSELECT " CTL_IS_WRITABLE ", " SERVER_IDENTITY,
+							   client->is_application ? "" : PROBE, before);
 	PGresult   *result;
 
 	for (int i = 0; i < drill->n_routes; i++)
@@ -178,6 +182,6 @@ look(const Client *client, const char *before, CtlSight *sight)
 	sight->began = ctl_now_ms();
 	result = PQexec(client->connection, sql);
 	for (int i = 0; i < drill->n_routes && PQntuples(result) == 1; i++)
-		sight->newest[i] = ctl_number_of(PQgetvalue(result, 0, i + 1));
+		sight->newest[i] = ctl_number_of(PQgetvalue(result, 0, i + 2));
 	return result;
 }

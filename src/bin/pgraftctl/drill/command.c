@@ -21,6 +21,7 @@
 #define HEAD_START_MS 2000		/* of route 0 in each round */
 #define DROP_MS 10000
 #define SHORT_DROP_MS 3500		/* after a success, or without a primary */
+#define DROPS_AT_ONE_ADDRESS 4
 #define SAME_SIGNAL_MS 500		/* timeout(1) sends its signal twice */
 
 static bool take_duration(CtlOptions *options, const char *value);
@@ -241,7 +242,8 @@ check(CtlDrill *drill)
 		round_ms *= 2;
 	if (!drill->ledger.is_checked)
 		ctl_add_remark(&drill->not_checked, psprintf("Lost commits: the final check failed with: %s", error.text));
-	drill->may_be_removed = drill->was_recreated && drill->ledger.longest_pause >= CTL_SECONDS(CTL_ABANDONED_SECONDS);
+	drill->may_be_removed = drill->was_recreated &&
+		drill->ledger.longest_pause >= CTL_SECONDS(CTL_ABANDONED_SECONDS);
 }
 
 /* Tries route 0, and soon all others beside it.  Stores the last error of route 0. */
@@ -269,7 +271,8 @@ check_once(CtlDrill *drill, CtlWait *wait, int64 round_ms, CtlEvent *error)
 		{
 			drill->was_recreated |= event.kind == CTL_EVENT_CREATED;
 			if (event.kind == CTL_EVENT_FOUND && i == winner)
-				ctl_ledger_find(&drill->ledger, event.sight.route, event.sight.newest[0], event.sight.newest[1]);
+				ctl_ledger_find(&drill->ledger, event.sight.route,
+								event.sight.newest[0], event.sight.newest[1]);
 			else if (i == 0 && (event.kind == CTL_EVENT_ERROR || event.kind == CTL_EVENT_NOT_CREATED))
 				*error = event;
 		}
@@ -277,24 +280,29 @@ check_once(CtlDrill *drill, CtlWait *wait, int64 round_ms, CtlEvent *error)
 	return drill->ledger.is_checked = winner >= 0;
 }
 
-/* Drops the table through all routes at once, because each of two primaries has its own. */
+/*
+ * Drops the table through all routes at once, because each of two primaries has its own.  If one address has
+ * led to different data, several sessions try to reach each server behind it.
+ */
 static void
 clean_up(CtlDrill *drill)
 {
 	CtlWait		wait = begin_wait(NULL, drill->ledger.is_checked ? DROP_MS : SHORT_DROP_MS);
+	bool		has_diverged = drill->was_recreated || drill->ledger.stale_reads > 0;
+	int			n = drill->n_routes == 1 && has_diverged ? DROPS_AT_ONE_ADDRESS : drill->n_routes;
 	CtlJob		jobs[CTL_MAX_ROUTES];
 	bool		is_dropped = false;
-	bool		may_remain = false;
+	bool		may_remain = drill->n_routes == 1;
 	int			n_running;
 	CtlEvent	event;
 
 	gives_up = 0;
-	for (int i = 0; i < drill->n_routes; i++)
-		ctl_start_job(&jobs[i], drill, i, ctl_drop_job);
+	for (int i = 0; i < n; i++)
+		ctl_start_job(&jobs[i], drill, i % drill->n_routes, ctl_drop_job);
 	do
 	{
 		n_running = 0;
-		for (int i = 0; i < drill->n_routes; i++)
+		for (int i = 0; i < n; i++)
 			if (!ctl_poll_job(&jobs[i]))
 				n_running++;
 			else
@@ -302,17 +310,21 @@ clean_up(CtlDrill *drill)
 		if (is_dropped)
 			wait.limit_ms = SHORT_DROP_MS;
 	} while (n_running > 0 && keep_waiting(&wait, DROP_MS));
-	for (int i = 0; i < drill->n_routes; i++)
+	for (int i = 0; i < n; i++)
 	{
 		ctl_kill_job(&jobs[i]);
 		while (ctl_next_event(&jobs[i], &event))
 			if (event.kind == CTL_EVENT_NOTE)
 				ctl_add_remark(&drill->notes, event.text);
-		may_remain |= drill->ledger.accounts[i].is_primary && jobs[i].child.code != CTL_OK && jobs[i].child.code != CTL_MISSING;
+		may_remain |= jobs[i].child.code != CTL_OK && jobs[i].child.code != CTL_MISSING;
 	}
-	if (!is_dropped || may_remain)
+	if (!is_dropped)
 	{
-		pg_log_warning("could not drop table %s%s", drill->table, is_dropped ? " on each primary" : "");
+		pg_log_warning("could not drop table %s", drill->table);
 		pg_log_warning_hint("The next drill removes it.");
 	}
+	else if (has_diverged && may_remain)
+		ctl_add_remark(&drill->notes,
+					   psprintf("A server that the drill has not reached may still have table %s.  The next drill there removes it.",
+								drill->table));
 }

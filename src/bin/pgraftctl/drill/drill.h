@@ -27,8 +27,8 @@ typedef enum CtlEventKind
 	CTL_EVENT_REFUSED,			/* that commit got an error, or no answer */
 	CTL_EVENT_ERROR,			/* anything else has failed */
 	CTL_EVENT_CONNECTED,		/* the text is the server's address */
-	CTL_EVENT_READ,
-	CTL_EVENT_ANSWERED,			/* the text identifies the server */
+	CTL_EVENT_READ,				/* the text identifies the server */
+	CTL_EVENT_ANSWERED,			/* the same, but without a sight */
 	CTL_EVENT_CREATED,			/* a job commits the creation of the table */
 	CTL_EVENT_NOT_CREATED,		/* or cannot create it */
 	CTL_EVENT_SCHEMA,			/* the text is its quoted name */
@@ -62,7 +62,8 @@ typedef struct CtlRoute
 	char	   *conninfo;		/* with default timeouts */
 	CtlJob		writer;
 	CtlJob		reader;
-	char	   *first_server;	/* NULL = none has answered */
+	char		server[32];		/* that has answered last; "" = none */
+	int64		server_since;
 	int64		answered_at;
 	int64		unchecked_ms;	/* for which its reader had no answer */
 	char		obstacle[256];	/* why the table cannot be created there */
@@ -115,6 +116,7 @@ typedef struct CtlDrill
 	CtlErrorCount *errors;
 	int			n_states;
 	char		server[256];	/* to which route 0 is connected */
+	bool		has_two_servers;	/* answered at the same time */
 	bool		was_recreated;	/* the table */
 	bool		may_be_removed; /* by a drill that took it for abandoned */
 	const char *doubt;			/* why the drill cannot pass; NULL = it can */
@@ -209,7 +211,8 @@ extern void ctl_end_tour(CtlDrill *drill);
 /* ---- report.c ---- */
 
 /* Prints a line of progress: to stdout, or to stderr if the report is JSON. */
-extern void ctl_tell_progress(const CtlDrill *drill, const char *format,...) __attribute__((format(printf, 2, 3)));
+extern void ctl_tell_progress(const CtlDrill *drill, const char *format,...)
+			__attribute__((format(printf, 2, 3)));
 
 /* Returns milliseconds as seconds, with a decimal point in any locale. */
 extern char *ctl_in_seconds(int64 ms);

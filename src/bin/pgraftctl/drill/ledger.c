@@ -153,7 +153,8 @@ last_acknowledged(const CtlLedger *ledger, int route, int number)
 bool
 ctl_ledger_is_out(const CtlLedger *ledger, int64 now)
 {
-	return ledger->errors_since > 0 || now - ledger->acknowledged_at >= ledger->shortest_pause + CTL_OUTAGE_MS;
+	return ledger->errors_since > 0 ||
+		now - ledger->acknowledged_at >= ledger->shortest_pause + CTL_OUTAGE_MS;
 }
 
 void
@@ -166,7 +167,8 @@ ctl_ledger_close(CtlLedger *ledger, int64 now)
 static void
 end_pause(CtlLedger *ledger, int64 now, bool is_over)
 {
-	CtlOutage	pause = {ledger->acknowledged_at, now - ledger->acknowledged_at, ledger->errors_since, is_over};
+	int64		began = ledger->acknowledged_at;
+	CtlOutage	pause = {began, now - began, ledger->errors_since, is_over};
 
 	if (ctl_ledger_is_out(ledger, now))
 		ctl_append(ledger->outages, ledger->n_outages, pause);

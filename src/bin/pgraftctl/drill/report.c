@@ -77,8 +77,9 @@ ctl_add_remark(CtlList *list, const char *text)
 int
 ctl_report_drill(CtlDrill *drill)
 {
-	Summary		summary = {.verdict = ctl_ledger_verdict(&drill->ledger), .all = ctl_ledger_tally(&drill->ledger, -1)};
+	Summary		summary = {.all = ctl_ledger_tally(&drill->ledger, -1)};
 
+	summary.verdict = ctl_ledger_verdict(&drill->ledger);
 	if (drill->may_be_removed || (summary.verdict == CTL_DRILL_PASSED && drill->doubt != NULL))
 		summary.verdict = CTL_DRILL_INCONCLUSIVE;
 	summary.reason = explain(drill, &summary);
@@ -98,13 +99,11 @@ ctl_report_drill(CtlDrill *drill)
 static const char *
 judge_addresses(CtlDrill *drill)
 {
-	const char *one = NULL;
-	bool		has_two = false;
 	bool		has_obstacle = false;
 
 	for (const CtlRoute *route = drill->routes + 1; route < drill->routes + drill->n_routes; route++)
 	{
-		if (route->first_server == NULL)
+		if (route->server[0] == '\0')
 			ctl_add_remark(&drill->not_checked, psprintf("%s: it never answered a query.", route->name));
 		else if (route->unchecked_ms > 0)
 			ctl_add_remark(&drill->not_checked,
@@ -113,16 +112,14 @@ judge_addresses(CtlDrill *drill)
 			ctl_add_remark(&drill->not_checked,
 						   psprintf("%s: it claims to be writable, but could not create the table: %s.", route->name, route->obstacle));
 		has_obstacle |= route->obstacle[0] != '\0';
-		one = one != NULL ? one : route->first_server;
-		has_two |= route->first_server != NULL && strcmp(one, route->first_server) != 0;
 	}
 	if (drill->ledger.has_second_primary)
 		return "found";
-	if (!has_two)
+	if (!drill->has_two_servers)
 		ctl_add_remark(&drill->not_checked, drill->n_routes == 1 ?
 					   "A second primary: the connection string has one address.  To check that, give the addresses of all servers." :
 					   "A second primary: the addresses did not lead to different servers.  To check that, give the addresses of all servers.");
-	return has_two && !has_obstacle ? "none" : "not checked";
+	return drill->has_two_servers && !has_obstacle ? "none" : "not checked";
 }
 
 /* Returns the reason for the verdict. */
@@ -211,13 +208,15 @@ print_json(const CtlDrill *drill, const Summary *summary)
 	PQExpBuffer json = createPQExpBuffer();
 
 	appendPQExpBuffer(json, "{\"verdict\": \"%s\", \"reason\": %s, \"began_at\": \"%s\", \"seconds\": %s, \"table\": %s",
-					  verdicts[summary->verdict].name, quoted(summary->reason), time_of(drill, drill->began, true),
+					  verdicts[summary->verdict].name, quoted(summary->reason),
+					  time_of(drill, drill->began, true),
 					  ctl_in_seconds(drill->ended - drill->began), quoted(drill->table));
 	appendPQExpBuffer(json, ", \"acknowledged_commits\": %d, \"failed_commits\": %d, \"unknown_commits\": %d"
 					  ", \"unknown_committed\": %s, \"lost_commits\": %s", all->acknowledged, all->failed, all->unknown,
 					  if_checked(drill, all->unknown_found, "null"), if_checked(drill, all->lost, "null"));
 	appendPQExpBuffer(json, ", \"reads\": %d, \"stale_reads\": %d, \"second_primary\": \"%s\", \"longest_outage_seconds\": %s",
-					  ledger->reads, ledger->stale_reads, summary->second_primary, ctl_in_seconds(ledger->longest_pause));
+					  ledger->reads, ledger->stale_reads, summary->second_primary,
+					  ctl_in_seconds(ledger->longest_pause));
 	append_details(json, drill);
 	append_list(json, "not_checked", &drill->not_checked);
 	append_list(json, "notes", &drill->notes);
@@ -233,12 +232,14 @@ append_details(PQExpBuffer json, const CtlDrill *drill)
 	appendPQExpBufferStr(json, ", \"outages\": [");
 	for (int i = 0; i < ledger->n_outages; i++)
 		appendPQExpBuffer(json, "%s{\"began_at\": \"%s\", \"seconds\": %s, \"errors\": %d, \"ended\": %s}", i > 0 ? ", " : "",
-						  time_of(drill, ledger->outages[i].began, true), ctl_in_seconds(ledger->outages[i].ms),
+						  time_of(drill, ledger->outages[i].began, true),
+						  ctl_in_seconds(ledger->outages[i].ms),
 						  ledger->outages[i].errors, ledger->outages[i].is_over ? "true" : "false");
 	appendPQExpBufferStr(json, "], \"errors\": [");
 	for (int i = 0; i < drill->n_states; i++)
 		appendPQExpBuffer(json, "%s{\"sqlstate\": %s, \"count\": %d, \"message\": %s}", i > 0 ? ", " : "",
-						  quoted(drill->errors[i].state), drill->errors[i].count, quoted(drill->errors[i].message));
+						  quoted(drill->errors[i].state), drill->errors[i].count,
+						  quoted(drill->errors[i].message));
 	appendPQExpBufferStr(json, "], \"writers\": [");
 	for (int i = 0; i < drill->n_routes; i++)
 	{

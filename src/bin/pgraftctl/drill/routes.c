@@ -22,7 +22,8 @@
 
 static void add_host(CtlDrill *drill, const char *endpoint);
 static CtlList addresses_of(const char *host);
-static void add_route(CtlDrill *drill, const char *name, const char *host, const char *address, const char *port);
+static void add_route(CtlDrill *drill, const char *name, const char *host, const char *address,
+					  const char *port);
 static const char *option_or_empty(const char *conninfo, const char *keyword);
 
 bool

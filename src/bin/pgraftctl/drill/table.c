@@ -72,7 +72,8 @@ ctl_name_table(CtlDrill *drill)
 	if (!pg_strong_random(&number, sizeof(number)))
 		number = (uint64) ctl_unix_us();
 	drill->name = psprintf(PREFIX "%016llx", (unsigned long long) number);
-	drill->label = psprintf(LABEL, drill->name, (int) getpid(), is_known ? (unsigned long long) self.started : 0,
+	drill->label = psprintf(LABEL, drill->name, (int) getpid(),
+							is_known ? (unsigned long long) self.started : 0,
 							is_known ? this_machine() : UNKNOWN_MACHINE, (long long) time(NULL));
 }
 
@@ -305,7 +306,8 @@ is_abandoned(const CtlJob *job, PGconn *connection, const PGresult *tables, int 
 	}
 	is_silent = ctl_value_or_empty(PQexec(connection,
 										  psprintf(CATALOGS "SELECT coalesce(max(written_at), to_timestamp(%s)) < now() - interval '%d s' FROM %s",
-												   PQgetvalue(tables, row, 4), CTL_ABANDONED_SECONDS, table)));
+												   PQgetvalue(tables, row, 4),
+												   CTL_ABANDONED_SECONDS, table)));
 	if (is_silent[0] == 'f')
 		tell(job, CTL_EVENT_NOTE,
 			 psprintf("Table %s belongs to a drill on another machine.  A later drill removes it after %d minutes without a write.",

@@ -50,6 +50,8 @@ ctl_plan_tour(CtlDrill *drill, const char *admin)
 	PGresult   *members;
 	const char *names = NULL;
 
+	if (ctl_given_reason[0] == '\0')
+		ctl_given_reason = "drill";
 	tour->admin = *drill->options;
 	if (admin != NULL)
 	{
@@ -137,7 +139,9 @@ ctl_continue_tour(CtlDrill *drill, bool is_ending)
 		return false;
 	if (drill->acknowledged < tour->acknowledged + COMMITS_BETWEEN)
 	{
-		if (ctl_now_ms() - Max(drill->ledger.acknowledged_at, tour->resting_since) < CTL_SECONDS(drill->options->timeout_seconds))
+		int64		since = Max(drill->ledger.acknowledged_at, tour->resting_since);
+
+		if (ctl_now_ms() - since < CTL_SECONDS(drill->options->timeout_seconds))
 			return true;
 
 		/* the application may work again on the first primary */

@@ -24,6 +24,7 @@ static bool take_events(CtlDrill *drill);
 static void take_event(CtlDrill *drill, const CtlEvent *event, bool is_writer);
 static void acknowledge(CtlDrill *drill, const CtlSight *sight);
 static void count_error(CtlDrill *drill, const CtlEvent *event);
+static void note_server(CtlDrill *drill, CtlRoute *route, const CtlEvent *event);
 static void note_answer(CtlRoute *route, int64 time);
 
 static int64 progress_at;
@@ -58,7 +59,8 @@ ctl_watch_clients(CtlDrill *drill, bool is_ending)
 		ctl_tell_progress(drill, "STALE READ: a writable server lacks an acknowledged commit");
 	if (!had_second_primary && ledger->has_second_primary)
 		ctl_tell_progress(drill, "SECOND PRIMARY: two servers acknowledge commits");
-	if (now - Max(progress_at, ledger->acknowledged_at) >= OUTAGE_PROGRESS_MS && ctl_ledger_is_out(ledger, now))
+	if (now - Max(progress_at, ledger->acknowledged_at) >= OUTAGE_PROGRESS_MS &&
+		ctl_ledger_is_out(ledger, now))
 		ctl_tell_progress(drill, "no commit for %d s", (int) ((now - ledger->acknowledged_at) / 1000));
 	else if (now - progress_at >= PROGRESS_MS)
 		ctl_tell_progress(drill, "commits: %d, errors: %d, outages: %d", ctl_ledger_tally(ledger, -1).acknowledged,
@@ -146,12 +148,10 @@ take_event(CtlDrill *drill, const CtlEvent *event, bool is_writer)
 			break;
 		case CTL_EVENT_READ:
 			ctl_ledger_read(&drill->ledger, sight);
-			note_answer(route, sight->ended);
+			note_server(drill, route, event);
 			break;
 		case CTL_EVENT_ANSWERED:
-			if (route->first_server == NULL)
-				route->first_server = pg_strdup(event->text);
-			note_answer(route, sight->ended);
+			note_server(drill, route, event);
 			break;
 		case CTL_EVENT_CREATED:
 			drill->was_recreated = true;
@@ -207,6 +207,22 @@ count_error(CtlDrill *drill, const CtlEvent *event)
 	drill->ledger.errors_since++;
 }
 
+/* Records who has answered a reader.  A proxy that has moved on to a new primary is no second server. */
+static void
+note_server(CtlDrill *drill, CtlRoute *route, const CtlEvent *event)
+{
+	if (strcmp(route->server, event->text) != 0)
+	{
+		strlcpy(route->server, event->text, sizeof(route->server));
+		route->server_since = event->sight.ended;
+	}
+	for (const CtlRoute *other = drill->routes; other < drill->routes + drill->n_routes; other++)
+		if (other->server[0] != '\0' && other->answered_at > route->server_since)
+			drill->has_two_servers |= strcmp(other->server, route->server) != 0;
+	note_answer(route, event->sight.ended);
+}
+
+/* Counts the time for which a route's reader has had no answer. */
 static void
 note_answer(CtlRoute *route, int64 time)
 {

@@ -134,7 +134,8 @@ ctl_read_process(pid_t pid, CtlProcess *process)
 	fclose(file);
 	if (rest == NULL ||
 		sscanf(rest, ") %c %d %*d %*d %*d %*d %u %*u %*u %*u %*u %llu %llu %llu %llu %*d %*d %*d %*d %llu",
-			   &process->state, &process->parent, &flags, &ticks[0], &ticks[1], &ticks[2], &ticks[3], &ticks[4]) != 8)
+			   &process->state, &process->parent, &flags,
+			   &ticks[0], &ticks[1], &ticks[2], &ticks[3], &ticks[4]) != 8)
 		return false;
 	process->started = ticks[4];
 	process->cpu_ms = (ticks[0] + ticks[1] + ticks[2] + ticks[3]) * 1000 / sysconf(_SC_CLK_TCK);
