@@ -165,6 +165,6 @@ sub accept_loss
 	succeeds([ 'failover', 3, '--allow-data-loss', '--yes', at(3) ], qr/3/, 'another forced failover');
 	$cluster->wait_until('member 3 is the primary', sub { ($cluster->ask(3, 'SELECT pgraft_is_primary()') // '') eq 't' });
 	is($cluster->query(3, 'SELECT loss_accepted, possible_loss IS NULL FROM pgraft_history ORDER BY epoch DESC LIMIT 1'), 't|t', 'an unknown loss is null');
-	like((pgraftctl('history', at(3)))[1], qr/at least \d+ bytes.*\n.* unknown /, 'history shows a known and an unknown loss');
+	like((pgraftctl('history', at(3)))[1], qr/at least \d+ bytes.*\n.* unknown amount /s, 'history shows a known and an unknown loss');
 	return;
 }

@@ -120,7 +120,8 @@ sub switchover
 
 	my $epochs = decode_json(history($new, '--json'));
 	is(join(' ', map { $_->{epoch} } @$epochs), join(' ', 1 .. $steps[0]{epoch}), 'JSON has one object for each epoch');
-	is(join(' ', map { $_->{action} } @{ $epochs->[-1]{changes} }), 'switchover pause resume', 'with the changes by people inside');
+	is(join('|', @{ $epochs->[-1] }{qw(loss requested_by request_reason)}), 'none|' . $cluster->query($new, 'SELECT user') . '|kernel patch',
+		'with its proof and its request');
 	my @lines = split(/\n/, history($new, '--format=csv'));
 	is($lines[0], 'epoch,reason,old_primary,new_primary,promoted,began_at,ended_at,duration,timeline,fork_lsn,possible_loss,cause,'
 		  . 'loss_accepted,takeover,lost_commits,kind,archive_replay,new_primary_name', 'CSV has the columns of release 1.6');
@@ -179,6 +180,6 @@ sub old_objects
 	$cluster->query($primary, "SET synchronous_commit = local; DROP EXTENSION pgraft CASCADE; CREATE EXTENSION pgraft VERSION '1.6'");
 	like(history($primary), qr/the primary was shut down .* proof not recorded/, 'the list works with the objects of 1.6');
 	like(history($primary, '--epoch', 2), qr/the evidence is unknown.*writes resumed on node/s, 'so does the timeline');
-	is_deeply(decode_json(history($primary, '--json'))->[1]{changes}, [], 'and JSON');
+	is(decode_json(history($primary, '--json'))->[1]{loss}, 'unknown', 'and JSON');
 	return;
 }

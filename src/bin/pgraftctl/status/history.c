@@ -4,7 +4,7 @@
  *	  pgraftctl history: lists the changes of primary and those by people, or explains one failover.
  *
  * Programs read the list as one row for each epoch.  So only the table has rows for the changes by people.
- * JSON and YAML have them inside their epochs, and the columns of CSV and TSV stay as they are.
+ * JSON and YAML add flat keys for the request that began an epoch, and CSV and TSV add nothing.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -74,13 +74,10 @@ MEMBER("h.new_primary") " || '; the outage lasted ' || coalesce(round(h.duration
 
 static const char *const lines_query = "SELECT " EPOCH_COLUMNS " FROM pgraft_history h";
 
-/* A change belongs to the epoch that it began, or else to the newest listed one before it. */
 static const char *const objects_query =
-"SELECT " EPOCH_COLUMNS ", " LOSS_CODE " AS loss,"
-" (SELECT coalesce(pg_catalog.json_agg(c ORDER BY c.number), '[]') FROM changes c WHERE h.epoch ="
-" (SELECT coalesce(max(e) FILTER (WHERE e <= coalesce(c.began_epoch, c.epoch)), min(e))"
-" FROM pg_catalog.unnest(a.epochs) e)) AS changes"
-" FROM pgraft_history h, (SELECT ARRAY(SELECT epoch FROM pgraft_history) AS epochs) a ORDER BY h.epoch";
+"SELECT " EPOCH_COLUMNS ", " LOSS_CODE " AS loss, c.role_name AS requested_by, c.client_addr AS requested_from,"
+" c.claimed_command AS request_command, c.reason AS request_reason FROM pgraft_history h LEFT JOIN LATERAL"
+" (SELECT * FROM changes WHERE began_epoch = h.epoch ORDER BY number DESC LIMIT 1) c ON true ORDER BY h.epoch";
 
 static const char *const table_query =
 "SELECT epoch, began_at::timestamptz(0), change, old_primary, new_primary, duration, timeline, fork_lsn, loss, cause"
@@ -130,7 +127,8 @@ const CtlCommand ctl_cmd_history = {
 	"`--epoch` shows the timeline of one change of primary: the last sign of life, the evidence, the members' "
 	"reports, who was chosen and why, failed attempts, and when writes resumed.\n"
 	"As CSV or TSV, the list has only the rows of `pgraft_history`, and `new_primary_name`.  As JSON or YAML, each "
-	"epoch also has the code `loss`, and in `changes` what people did to begin it and during it.\n"
+	"epoch also has the code `loss`, and the request that began it: `requested_by`, `requested_from`, "
+	"`request_command` and `request_reason`.  `--actions` lists all changes by people in any format.\n"
 	"`CLUSTER` is accepted as by `patronictl`, and must be the name of the connected cluster.",
 	.example = "history -h db1 --epoch last",
 	.see = "[The timeline of a failover](failover.md#the-timeline-of-a-failover)",
@@ -151,8 +149,8 @@ check_epoch(CtlOptions *options, const char *value)
 static int
 run_history(CtlOptions *options)
 {
-	bool		is_nested = options->format == CTL_JSON || options->format == CTL_YAML;
-	const char *query = options->format == CTL_PRETTY ? table_query : is_nested ? objects_query : lines_query;
+	bool		has_keys = options->format == CTL_JSON || options->format == CTL_YAML;
+	const char *query = options->format == CTL_PRETTY ? table_query : has_keys ? objects_query : lines_query;
 	const char *sources = new_sources;
 	PGconn	   *connection;
 
