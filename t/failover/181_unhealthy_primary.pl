@@ -76,6 +76,9 @@ sub replaced
 
 	is($cluster->query($next, 'SELECT cause, duration >= 1000 FROM pgraft_history ORDER BY epoch DESC LIMIT 1'),
 		"$cause|t", "$cause: the primary is replaced, and the history has the cause and the wait");
+	is($cluster->query($next, q{SELECT string_agg(concat_ws(' ', event, code, node_id, timeout >= 2000), ', ' ORDER BY step) FROM pgraft_history_steps
+			WHERE last_epoch = (SELECT max(epoch) FROM pgraft_history) AND event IN ('evidence', 'loss')}),
+		"evidence $cause $unhealthy t, loss none", "$cause: the timeline has the observer, the timeout and a proof");
 	return $next;
 }
 
