@@ -30,6 +30,7 @@
 #include "pgraft/hooks.h"
 #include "pgraft/http.h"
 #include "pgraft/lost_settings.h"
+#include "pgraft/messages.h"
 #include "pgraft/overruled.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/pools.h"
@@ -78,6 +79,7 @@ _PG_init(void)
 	pgraft_ha_define_standby();
 	pgraft_ha_define_member_state();
 	pgraft_define_health_summary();
+	pgraft_define_recent_messages();
 	pgraft_define_ready_slots();
 	pgraft_define_verifier_lookup();
 	pgraft_define_member_verifiers();
@@ -104,6 +106,7 @@ _PG_init(void)
 	if (!IsPostmasterEnvironment || IsUnderPostmaster)
 		return;
 
+	pgraft_keep_messages();
 	install_shmem_hooks();
 	pgraft_kv_install_hook();
 	pgraft_install_store_size();

@@ -49,6 +49,10 @@ const PgraftMemberFileInfo pgraft_member_files[PGRAFT_MEMBER_FILES] = {
 		"audit_outbox", 0,
 		"The [records of changes](changes.md) that this member has not yet delivered to the cluster."
 	},
+	[PGRAFT_FILE_MESSAGES] = {
+		"messages", 0,
+		"pgraft's [recent log messages](report.md#log-messages), for `pgraftctl report`."
+	},
 	[PGRAFT_FILE_ROLLED_BACK] = {
 		"rolled_back", 0,
 		"Exists until the log of a member that was rolled back, or accepted by an operator, has caught up."

@@ -38,6 +38,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/descriptors.h"
+#include "pgraft/messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/tls.h"
@@ -119,6 +120,7 @@ run_child(int worker, const int *listeners, int n_listeners)
 	dsm_detach_all();
 	(void) PGSharedMemoryDetach();
 	pgraft_kv_history_detach();
+	pgraft_detach_messages();
 	for (i = 1; i < NSIG; i++)
 		(void) signal(i, SIG_DFL);
 	sigemptyset(&none);

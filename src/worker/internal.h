@@ -223,6 +223,7 @@ typedef struct PgraftLazyFile
 {
 	PgraftMemberFile name;
 	const unsigned char *contents;	/* must not change during a write */
+	bool		skips_flush;
 	int			fd;				/* -1 = closed */
 	bool		is_writing;
 	int			logged_error;
@@ -269,6 +270,14 @@ extern void pgraft_mark_file_step(PgraftNode *node);
 
 /* Writes the last changes unless the disk hangs, and closes the file. */
 extern void pgraft_mark_file_close(PgraftNode *node);
+
+/* ---- message_file.c ---- */
+
+/* Opens the file in the consensus directory, in place of an earlier one. */
+extern void pgraft_message_file_open(void);
+
+/* Begins to write new messages, at most once a second. */
+extern void pgraft_message_file_step(const PgraftNode *node);
 
 /* ---- lost.c ---- */
 

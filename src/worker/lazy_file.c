@@ -85,7 +85,7 @@ write_file(void *arg)
 
 	errno = ENOSPC;				/* for a short write */
 	file->error = pwrite(file->thread_fd, file->contents, file->size, 0) == (ssize_t) file->size &&
-		fdatasync(file->thread_fd) == 0 ? 0 : errno;
+		(file->skips_flush || fdatasync(file->thread_fd) == 0) ? 0 : errno;
 	close(file->thread_fd);
 	return arg;
 }

@@ -91,6 +91,7 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 	pgraft_mistaken_begin(node);	/* before the mark of "adopt" is replaced */
 	pgraft_lost_record_member(node);
 	pgraft_rollback_begin(node);
+	pgraft_message_file_open();
 	node->notices = RAFT_NOTICE_STATE | RAFT_NOTICE_LEADER | RAFT_NOTICE_CONFIG;
 	node->peers_changed = true;
 	if (node->identity.removed)

@@ -532,6 +532,7 @@ pgraft_turn_housekeeping(PgraftNode *node)
 	pgraft_replaced_watch(node);
 	pgraft_mistaken_watch(node);
 	pgraft_takeover_step(node);
+	pgraft_message_file_step(node);
 	if (node->raft == NULL || node->installing)
 		return;
 	raft_status(node->raft, &status);
