@@ -149,5 +149,6 @@ nav:
           - Release notes: reference/release-notes.md
           - Compatibility: reference/compatibility.md
           - Support and tested platforms: reference/support.md
+          - The report for a bug: reference/report.md
           - Patroni's commands and settings: reference/patroni.md
           - Migrate from pgElephant/pgraft: reference/pgelephant.md

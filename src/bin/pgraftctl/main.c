@@ -34,6 +34,7 @@
 #include "provision/provision.h"
 #include "proxy/proxy.h"
 #include "repair/repair.h"
+#include "report/report.h"
 #include "repository/repository.h"
 #include "restore/order.h"
 #include "restore/test.h"
@@ -94,6 +95,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_settings,
 	&ctl_cmd_check,
 	&ctl_cmd_log,
+	&ctl_cmd_report,
 	&ctl_cmd_describe,
 	&ctl_cmd_bundle,
 	&ctl_cmd_apply,
@@ -195,8 +197,12 @@ run(const CtlCommand *command, CtlOptions *options)
 		return CTL_USAGE;
 	if (options->connects_locally && (command == &ctl_cmd_restart || command == &ctl_cmd_reinit))
 		ctl_await_local_task(command == &ctl_cmd_restart ? PGRAFT_TASK_RESTART : PGRAFT_TASK_REINIT, options);
-	if (options->connects_locally && (code = ctl_choose_local_server(options)) != CTL_OK)
-		return code;
+	if (options->connects_locally)
+	{
+		code = command == &ctl_cmd_report ? ctl_find_local_server(options) : ctl_choose_local_server(options);
+		if (code != CTL_OK)
+			return code;
+	}
 	ctl_allow_statements(options->timeout_seconds);
 
 	/* for the pg_ctl that pg_ctlcluster or pg_upgrade runs */

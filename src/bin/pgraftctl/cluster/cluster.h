@@ -355,6 +355,10 @@ extern char *ctl_own_endpoint(const char *data_directory);
 /* Sets host and port to those of the server that --pgdata or --cluster names.  Returns the exit code. */
 extern int	ctl_choose_local_server(CtlOptions *options);
 
+/* These are its parts.  The first returns the exit code, and the second needs a running server. */
+extern int	ctl_find_local_server(CtlOptions *options);
+extern void ctl_use_local_server(CtlOptions *options);
+
 /* Like ctl_command(), with the options that connect to the running server of this data directory. */
 extern char *ctl_own_command(const char *data_directory, const char *command);
 

@@ -109,10 +109,9 @@ ctl_own_endpoint(const char *data_directory)
 }
 
 int
-ctl_choose_local_server(CtlOptions *options)
+ctl_find_local_server(CtlOptions *options)
 {
 	const char *typed = options->conninfo != NULL ? options->conninfo : "";
-	const char *endpoint;
 
 	if (options->host != NULL || options->port != NULL || ctl_option_of(typed, "host") != NULL ||
 		ctl_option_of(typed, "hostaddr") != NULL || ctl_option_of(typed, "port") != NULL ||
@@ -126,6 +125,16 @@ ctl_choose_local_server(CtlOptions *options)
 		pg_log_error_hint("Name a data directory that this user can read, or connect with --host.");
 		return CTL_FAILED;
 	}
+	return CTL_OK;
+}
+
+int
+ctl_choose_local_server(CtlOptions *options)
+{
+	int			code = ctl_find_local_server(options);
+
+	if (code != CTL_OK)
+		return code;
 	if (!ctl_server_is_running(options->data_directory))
 	{
 		pg_log_error("no server is running in \"%s\"", options->data_directory);
@@ -133,10 +142,17 @@ ctl_choose_local_server(CtlOptions *options)
 						  ctl_shell_word(options->data_directory));
 		return CTL_FAILED;
 	}
-	endpoint = ctl_own_endpoint(options->data_directory);
+	ctl_use_local_server(options);
+	return CTL_OK;
+}
+
+void
+ctl_use_local_server(CtlOptions *options)
+{
+	const char *endpoint = ctl_own_endpoint(options->data_directory);
+
 	options->host = ctl_option_of(endpoint, "host");
 	options->port = ctl_option_of(endpoint, "port");
-	return CTL_OK;
 }
 
 char *

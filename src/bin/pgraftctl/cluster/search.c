@@ -292,6 +292,8 @@ find_objection(CtlSearch *search, CtlCandidate *candidate, PGconn *connection)
 	const char *is_superuser = PQparameterStatus(connection, "is_superuser");
 
 	search->has_answer = true;
+	if (search->objection != NULL)
+		return search->objection(search, candidate, connection);
 	if (!ctl_query_state(connection, Max(search->seconds, CTL_ANSWER_SECONDS), state))
 		return state->reason;
 	if (candidate->id != 0 && candidate->id != ctl_number_of(state->node))

@@ -56,6 +56,12 @@ typedef struct CtlSearch
 	bool		asks_all;		/* it takes no primary, and so never ends
 								 * early */
 	PGconn	   *observer;		/* see CtlDial */
+
+	/*
+	 * If set, this decides whether a session will do, instead of the server's
+	 * state in HA mode.  It returns why not, or NULL.
+	 */
+	const char *(*objection) (struct CtlSearch *search, CtlCandidate *candidate, PGconn *connection);
 	CtlCandidate candidates[CTL_MAX_ENDPOINTS];
 	int			n_candidates;
 

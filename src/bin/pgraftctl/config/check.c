@@ -46,12 +46,18 @@ static const char *const facts_query =
 "'storage', json_build_object('data_checksums', current_setting('data_checksums')),"
 "'version', json_build_object('PostgreSQL', current_setting('server_version'), 'pgraft', pgraft_get_version()),"
 "'extension', (SELECT json_object_agg(name, 'version ' || default_version) FROM pg_available_extensions),"
-"'library', (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"
-" WHERE name = 'PKGLIBDIR' AND file LIKE '%.so'),"
+"'library', (TABLE libraries),"
 "'sort order', (SELECT json_object_agg(datname, concat_ws(' ', datcollate, 'of',"
 " CASE datlocprovider WHEN 'i' THEN 'ICU' WHEN 'c' THEN 'the C library' ELSE 'PostgreSQL' END,"
 " pg_database_collation_actual_version(oid))) FROM pg_database)))"
 " FROM (SELECT 1) one";
+
+static const char *const libraries_query =
+", libraries AS (SELECT json_object_agg(file, 'present') FROM pg_config, pg_ls_dir(setting) file"
+" WHERE name = 'PKGLIBDIR' AND file LIKE '%.so') ";
+
+static const char *const no_files_query =
+"WITH file (kind, name, value, harmless) AS (SELECT '', '', '', false WHERE false), libraries AS (SELECT NULL::json) ";
 
 static const char *const files_query = "WITH file AS (SELECT * FROM pgraft_file_facts()) ";
 
@@ -144,9 +150,9 @@ name_witnesses(PGconn *connection)
 static bool
 compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n)
 {
-	char	   *answers = ctl_query_all_members(connection, members, n, psprintf("%s%s", choose_files_query(members, n), facts_query));
+	char	   *answers = ctl_query_all_members(connection, members, n, ctl_facts_query(members, n, true));
 	char	   *command = ctl_command(options, "config set");
-	char	   *sql = psprintf(comparison, answers, PQescapeLiteral(connection, command, strlen(command)));
+	char	   *sql = ctl_comparison_query(answers, PQescapeLiteral(connection, command, strlen(command)));
 	char	   *with_rules = add_shared_rules(connection, sql, members, n);
 	int			differences = ctl_print_query(connection, add_dangers(with_rules, answers),
 											  options->format, "No differences were found between the members that answer.");
@@ -154,6 +160,19 @@ compare(PGconn *connection, const CtlOptions *options, CtlMember *members, int n
 	for (int i = 0; i < n; i++)
 		differences += !members[i].answers;
 	return differences == 0;
+}
+
+char *
+ctl_facts_query(const CtlMember *members, int n, bool with_files)
+{
+	return with_files ? psprintf("%s%s%s", choose_files_query(members, n), libraries_query, facts_query) :
+		psprintf("%s%s", no_files_query, facts_query);
+}
+
+char *
+ctl_comparison_query(const char *answers, const char *command)
+{
+	return psprintf(comparison, answers, command);
 }
 
 /* Returns the query for the facts about files that all members can answer. */

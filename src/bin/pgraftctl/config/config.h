@@ -19,6 +19,14 @@ extern const CtlCommand ctl_cmd_config;
 extern const CtlCommand ctl_cmd_hba;
 extern const CtlCommand ctl_cmd_check;
 
+/* ---- check.c ---- */
+
+/* Returns the query for one member's facts, which all of these can answer.  Files need a superuser. */
+extern char *ctl_facts_query(const CtlMember *members, int n, bool with_files);
+
+/* Returns the query for the differences.  Its arguments are SQL: those answers, and how "config set" is called. */
+extern char *ctl_comparison_query(const char *answers, const char *command);
+
 /* ---- settings.c ---- */
 
 /* Shows the settings that the arguments name, or else those that are shared or differ. */

@@ -26,7 +26,7 @@ static int	run_log(CtlOptions *options);
 	"'pgraft.synchronous_standbys', 'pgraft.synchronous_mode', 'pgraft.failover_timeout', 'pgraft.stall_timeout'"
 
 /* Files and ALTER SYSTEM are a member's own, and stay when its data is copied. */
-static const char *const settings_query =
+const char *const ctl_settings_query =
 "SELECT name AS \"Setting\", current_setting(name) AS \"Value\","
 " CASE WHEN name IN (" PRIMARY_SETTINGS ", 'pgraft.maximum_lag_on_failover',"
 " 'pgraft.commit_alone', 'pgraft.synchronous_site', 'pgraft.standby_sites')"
@@ -73,7 +73,7 @@ const CtlCommand ctl_cmd_log = {
 static void
 run_settings(PGconn *connection, const CtlOptions *options)
 {
-	(void) ctl_print_query(connection, settings_query, options->format, NULL);
+	(void) ctl_print_query(connection, ctl_settings_query, options->format, NULL);
 }
 
 static int

@@ -280,6 +280,10 @@ const CtlCommand ctl_cmd_members = {
 	" FROM pg_stat_pgraft_ha h JOIN pg_stat_pgraft_members f ON f.node_id = h.primary_id" \
 	" LEFT JOIN pg_stat_pgraft_members t ON t.node_id = h.scheduled_target WHERE h.scheduled_at IS NOT NULL"
 
+const char *const ctl_ha_members_query = HA_TABLE;
+const char *const ctl_consensus_members_query = CONSENSUS_MEMBERS;
+const char *const ctl_causes_query = CAUSES;
+
 /* In JSON one object: the members, and in HA mode what the table has above and below it. */
 static const View status_view = {
 	.table = HA_TABLE,

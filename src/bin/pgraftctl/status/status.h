@@ -21,4 +21,10 @@ extern const CtlCommand ctl_cmd_settings;
 extern const CtlCommand ctl_cmd_log;
 extern const CtlCommand ctl_cmd_history;
 
+/* The queries that "pgraftctl report" runs, too. */
+extern const char *const ctl_ha_members_query;
+extern const char *const ctl_consensus_members_query;
+extern const char *const ctl_causes_query;
+extern const char *const ctl_settings_query;
+
 #endif							/* PGRAFTCTL_STATUS_H */
