@@ -43,7 +43,8 @@ my @many = ('-d', 'dbname=postgres host=' . '127.0.0.1,' x @listeners . $cluster
 check('two silent members',
 	[ [ qw(config set work_mem=6MB), @first ], 0, qr/$both.*member 5 applies the change as soon as it can/s ],
 	[ [ qw(hba add --yes), 'host all all 192.0.2.0/24 reject', hosts(4, 5, 2) ], 0, qr/in effect on the members that answer/ ],
-	[ [ qw(check), hosts(5, 4, 1) ], 1, $both ]);
+	[ [ qw(check), hosts(5, 4, 1) ], 1, $both ],
+	[ [ qw(report), $cluster->tempdir . '/report.tar', @first ], 0, qr/3 of 5 .*node4 [^\n]*does not answer.*node5 [^\n]*does not answer/s ]);
 check('silent hosts in a list',
 	[ [ qw(list), @many ], 0, qr/node3/ ],
 	[ [ qw(kv put key value), hosts(4, 5, 2) ], 0, qr/\A(?!.*error)/s ],

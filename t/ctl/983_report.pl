@@ -186,10 +186,11 @@ sub after_demotion
 	succeeds([ 'switchover', '--yes', '--allow-unfit', '--reason', 'hush_switchover', @all ], qr/./, 'switchover');
 	$cluster->wait_stable(primary => 2, standbys => [1]);
 
-	# this machine has no password of the superuser
 	my $files = clean_report('after a switchover', '-D', $data{2});
 
 	like($files->{'1-node1/messages.log'}, qr/created cluster.*demotes this server/s, 'the messages outlast a demotion');
+	like(clean_report('an invalid connection string', '-D', $data{2}, '-d', 'password=x hush_word')->{'1-node1/status.txt'}, qr/own_role/,
+		"the local member's login replaces one that fails");
 	return;
 }
 
@@ -200,14 +201,18 @@ sub silent_member
 	my $files = clean_report('a silent member', '-h', $sockets, '-p', $port{2});
 
 	cmp_ok(time() - $began, '<', 20, sprintf('the report is complete after %.1f s', time() - $began));
-	$cluster->thaw(1);
 	like($files->{'index.txt'}, qr/^node1 \(member 1\), all answers: it does not answer/m, 'the index names the silent member');
+
+	$cluster->stop(3);
+	$cluster->eventually_is(2, 'SELECT accepts_writes FROM pg_stat_pgraft_ha', 'f', 'the primary has lost its lease');
+	$files = clean_report('a fenced primary', '-d', "host=127.0.0.1 port=$port{2} user=watcher password=hush_password");
+	is(join(', ', $files->{'index.txt'} =~ /^node2 \(member 2\), (.*?):/mg), 'some settings', 'a fenced primary answers all queries');
+	$cluster->thaw(1);
 	return;
 }
 
 sub stopped_servers
 {
-	$cluster->stop(3);
 	$cluster->stop(2);
 	my $files = clean_report('no primary and no majority', '-D', $data{2});
 

@@ -20,7 +20,8 @@
 #include "datadir/datadir.h"
 #include "report/report.h"
 
-static CtlSearch prepare_search(PGconn *first, const char *conninfo, const char *data_directory);
+static CtlSearch prepare_search(PGconn *first, const CtlOptions *options, const char *data_directory);
+static char *typed_login(const CtlOptions *options);
 static const char *identify(CtlSearch *search, CtlCandidate *candidate, PGconn *connection);
 static void learn_members(CtlReport *report, CtlSearch *search, PGconn *connection);
 static void try_candidate(CtlReport *report, CtlSearch *search, CtlCandidate *candidate);
@@ -54,11 +55,10 @@ ctl_report_label(const CtlReportMember *member)
 void
 ctl_reach_members(CtlReport *report, const CtlOptions *options, const char *data_directory)
 {
-	const char *conninfo = ctl_with_option(options->conninfo != NULL && ctl_is_conninfo(options->conninfo) ?
-										   ctl_without_option(options->conninfo, "") : "", "user", options->user);
+	const char *conninfo = "";
 	PGconn	   *first = !options->connects_locally || options->host != NULL ?
 		ctl_connect_to_any_host(options, &conninfo) : NULL;
-	CtlSearch	search = prepare_search(first, conninfo, data_directory);
+	CtlSearch	search = prepare_search(first, options, data_directory);
 	CtlCandidate own = {0};
 
 	if (first != NULL && identify(&search, &own, first) != NULL)
@@ -88,7 +88,7 @@ ctl_reach_members(CtlReport *report, const CtlOptions *options, const char *data
 
 /* Returns a search with the user's logins, and with the login and the recorded hosts of a local member. */
 static CtlSearch
-prepare_search(PGconn *first, const char *conninfo, const char *data_directory)
+prepare_search(PGconn *first, const CtlOptions *options, const char *data_directory)
 {
 	CtlSearch	search = {0};
 
@@ -97,7 +97,7 @@ prepare_search(PGconn *first, const char *conninfo, const char *data_directory)
 	else if (data_directory != NULL)
 	{
 		search = ctl_search_as_member(data_directory, CTL_NEEDS_SESSION, 0);
-		search.logins[0] = psprintf("client_encoding=UTF8 %s", ctl_login(PQconninfoParse(conninfo, NULL), true));
+		search.logins[0] = typed_login(options);
 		search.cluster_name = ctl_peek_setting(data_directory, "pgraft.cluster_id");
 		ctl_add_local_logins(&search, NULL, data_directory);
 		search.logins[1] = NULL;
@@ -108,6 +108,17 @@ prepare_search(PGconn *first, const char *conninfo, const char *data_directory)
 	search.observer = NULL;
 	search.objection = identify;
 	return search;
+}
+
+/* Returns the login that the options name.  As in psql, a plain word is the name of a database. */
+static char *
+typed_login(const CtlOptions *options)
+{
+	const char *typed = options->conninfo != NULL ? options->conninfo : "";
+	char	   *login = ctl_is_conninfo(typed) ? ctl_login(PQconninfoParse(typed, NULL), true) :
+		ctl_with_option("", "dbname", strpbrk(typed, "=:") == NULL ? typed : NULL);
+
+	return ctl_with_option(ctl_with_option(login, "user", options->user), "client_encoding", "UTF8");
 }
 
 /* Stores the server's id in the candidate.  Returns why it is not the expected member, or NULL. */
