@@ -871,7 +871,8 @@ extern void pgraft_ha_define_member_state(void);
  * Proposes a command of the document, waits until it is applied, and returns its
  * PgraftHaResult.  Raises the errors of pgraft_call().  The record for the audit trail may be NULL.
  */
-extern int	pgraft_ha_propose(const PgraftHaCommand *command, const PgraftAuditRecord *record, int timeout_ms);
+extern int	pgraft_ha_propose(const PgraftHaCommand *command, const PgraftAuditRecord *record,
+							  int timeout_ms);
 
 /* Appends the encoded log entry for a command to the buffer. */
 extern void pgraft_ha_encode_entry(StringInfo buffer, const PgraftHaCommand *command);

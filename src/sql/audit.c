@@ -3,7 +3,7 @@
  * audit.c
  *	  Describes the person behind a change, and shows the audit trail as the view pgraft_changes.
  *
- * The server knows the role and the address.  The reason, and the note of pgraftctl, are settings of the session.
+ * The server knows the role and the address.  The reason and pgraftctl's note are settings of the session.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -154,8 +154,8 @@ client_address(void)
 		return NULL;
 	if (MyProcPort->raddr.addr.ss_family == AF_UNIX)
 		return "local";
-	if (pg_getnameinfo_all(&MyProcPort->raddr.addr, (int) MyProcPort->raddr.salen, host, sizeof(host), NULL, 0,
-						   NI_NUMERICHOST) != 0)
+	if (pg_getnameinfo_all(&MyProcPort->raddr.addr, (int) MyProcPort->raddr.salen, host, sizeof(host),
+						   NULL, 0, NI_NUMERICHOST) != 0)
 		return NULL;
 	return pstrdup(host);
 }

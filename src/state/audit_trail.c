@@ -23,7 +23,6 @@
 
 #include "pgraft/audit.h"
 #include "pgraft/bytes.h"
-#include "pgraft/ha.h"
 #include "pgraft/request.h"
 
 #include "state_internal.h"
@@ -53,8 +52,9 @@ typedef struct SharedTrail
 } SharedTrail;
 
 static Awaited awaited_after(const PgraftHaCommand *command);
-static bool advance(unsigned char *entry, const PgraftHaCommand *command, bool began_epoch);
-static uint64 find_takeover(uint64 after);
+static bool advance(unsigned char *entry, const PgraftHaDocument *document, const PgraftHaCommand *command,
+					bool began_epoch);
+static uint64 find_takeover(const PgraftHaDocument *document, uint64 after);
 static bool is_known(const PgraftAuditRecord *record, uint64 began_epoch);
 static unsigned char *append(const PgraftCommand *command);
 static unsigned char *next_entry(unsigned char *bytes, unsigned char *entry);
@@ -99,9 +99,8 @@ pgraft_audit_reset(void)
 }
 
 void
-pgraft_audit_add(const PgraftCommand *command, uint64 epoch)
+pgraft_audit_add(const PgraftHaDocument *document, const PgraftCommand *command, uint64 epoch)
 {
-	const PgraftHaDocument *document = pgraft_ha_state_document();
 	uint64		began_epoch = document->epoch > epoch ? document->epoch : 0;
 	PgraftAuditRecord record;
 	PgraftHaCommand change;
@@ -113,7 +112,7 @@ pgraft_audit_add(const PgraftCommand *command, uint64 epoch)
 	/* a record with an entry of its own can come late, and more than once */
 	if (command->kind == PGRAFT_COMMAND_AUDIT && record.epoch != 0)
 		epoch = Min(epoch, record.epoch);
-	if (record.is_takeover && (began_epoch = find_takeover(epoch)) == 0)
+	if (record.is_takeover && (began_epoch = find_takeover(document, epoch)) == 0)
 		return;
 	if (is_known(&record, began_epoch))
 		return;
@@ -135,24 +134,24 @@ awaited_after(const PgraftHaCommand *command)
 }
 
 void
-pgraft_audit_follow(const PgraftHaCommand *command, bool began_epoch)
+pgraft_audit_follow(const PgraftHaDocument *document, const PgraftHaCommand *command, bool began_epoch)
 {
 	bool		has_changed = false;
 
 	for (unsigned char *entry = next_entry(trail, NULL); entry != NULL; entry = next_entry(trail, entry))
-		has_changed |= advance(entry, command, began_epoch);
+		has_changed |= advance(entry, document, command, began_epoch);
 	if (has_changed)
 		publish();
 }
 
 /* Updates what an entry awaits, and links it to the epoch that it has begun.  Returns whether it changed. */
 static bool
-advance(unsigned char *entry, const PgraftHaCommand *command, bool began_epoch)
+advance(unsigned char *entry, const PgraftHaDocument *document, const PgraftHaCommand *command,
+		bool began_epoch)
 {
-	const PgraftHaDocument *document = pgraft_ha_state_document();
 	Awaited		awaited = pgraft_get_u32(entry + ENTRY_AWAITED);
 	Awaited		next = AWAITS_NOTHING;
-	int			kind = began_epoch ? document->history[document->n_history - 1].kind : PGRAFT_EPOCH_FAILOVER;
+	int			kind = began_epoch ? document->history[document->n_history - 1].kind : -1;
 	bool		is_pending = awaited == AWAITS_SCHEDULE ? document->scheduled_at != 0 :
 		awaited == AWAITS_HANDOVER ? document->phase == PGRAFT_HA_DRAINING :
 		document->order.state == PGRAFT_ORDER_STANDS;
@@ -172,10 +171,8 @@ advance(unsigned char *entry, const PgraftHaCommand *command, bool began_epoch)
 
 /* Returns the first later epoch that a takeover has begun, or 0. */
 static uint64
-find_takeover(uint64 after)
+find_takeover(const PgraftHaDocument *document, uint64 after)
 {
-	const PgraftHaDocument *document = pgraft_ha_state_document();
-
 	for (int i = 0; i < document->n_history; i++)
 		if (document->history[i].epoch > after && document->history[i].kind == PGRAFT_EPOCH_TAKEOVER)
 			return document->history[i].epoch;

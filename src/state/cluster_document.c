@@ -92,7 +92,7 @@ pgraft_ha_state_apply(const unsigned char *data, size_t length, uint64 *outcome)
 	{
 		record_begin();
 		pgraft_ha_state_obey();
-		pgraft_audit_follow(&command, document.epoch > epoch);
+		pgraft_audit_follow(&document, &command, document.epoch > epoch);
 		publish();
 		if (pgraft_ha_is_draining())
 			pgraft_kv_interrupt_watchers();

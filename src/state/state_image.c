@@ -157,7 +157,8 @@ pgraft_state_save_begin(void (*write) (void *arg, const void *data, size_t lengt
 	saver.hash = pgraft_state_hash();
 
 	memset(header, 0, sizeof(header));
-	memcpy(header, trail_length > 0 ? MAGIC_BEGIN_AUDIT : numbers.format_version > 0 ? MAGIC_BEGIN_FORMAT_VERSION :
+	memcpy(header, trail_length > 0 ? MAGIC_BEGIN_AUDIT :
+		   numbers.format_version > 0 ? MAGIC_BEGIN_FORMAT_VERSION :
 		   document_length > 0 ? MAGIC_BEGIN_HA : MAGIC_BEGIN, MAGIC_BYTES);
 	pgraft_put_u64(header + 8, numbers.applied_index);
 	pgraft_put_u64(header + 16, numbers.revision);

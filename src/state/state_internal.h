@@ -47,10 +47,11 @@ extern void pgraft_state_report_caught(MemoryContext context);
 extern void pgraft_audit_reset(void);
 
 /* Adds the record of a command that has just taken effect.  `epoch` is the document's before the command. */
-extern void pgraft_audit_add(const PgraftCommand *command, uint64 epoch);
+extern void pgraft_audit_add(const PgraftHaDocument *document, const PgraftCommand *command, uint64 epoch);
 
-/* Links earlier changes to the epochs that they begin.  Called after each command that changes the document. */
-extern void pgraft_audit_follow(const PgraftHaCommand *command, bool began_epoch);
+/* Links earlier changes to the epochs that they begin.  Called after each change of the document. */
+extern void pgraft_audit_follow(const PgraftHaDocument *document, const PgraftHaCommand *command,
+								bool began_epoch);
 
 /* Returns a digest of the trail, or 0 if it is empty. */
 extern uint64 pgraft_audit_digest(void);

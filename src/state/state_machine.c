@@ -183,7 +183,7 @@ apply_normal(const struct raft_entry *entry, PgraftApplyResult *result)
 	if (!apply_command(&command, result))
 		return false;
 	if (command.record_length > 0 && has_taken_effect(&command, result))
-		pgraft_audit_add(&command, epoch);
+		pgraft_audit_add(pgraft_ha_state_document(), &command, epoch);
 	pgraft_session_record(command.session, command.sequence, result);
 	return true;
 }

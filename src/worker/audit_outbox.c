@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * audit_outbox.c
- *	  Delivers the audit records of changes that have no command in the log.
+ *	  Keeps the audit records of changes that have no command in the log.
  *
  * Such a change may be made without a majority, and must not wait for its record.  So the record waits here,
- * and is sent until this member has applied it.  The audit trail ignores duplicates.  The file "audit_outbox"
- * keeps the records across a restart.
+ * and forward.c sends it until this member has applied it.  The audit trail ignores duplicates.  The file
+ * "audit_outbox" keeps the records across a restart.
  *
  * Event loop only.
  *
@@ -18,11 +18,7 @@
  */
 #include "postgres.h"
 
-#include "pgraft/audit.h"
 #include "pgraft/bytes.h"
-#include "pgraft/question.h"
-#include "pgraft/state_machine.h"
-#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -35,7 +31,6 @@ static void open_file(void);
 static size_t size_at(size_t position);
 static bool has_same_record(size_t position, const unsigned char *record, size_t length);
 static void remove_at(size_t position);
-static void send_record(PgraftNode *node, raft_id leader, const unsigned char *record, uint32 length);
 static void begin_write(void);
 
 static unsigned char outbox[OUTBOX_BYTES];
@@ -114,47 +109,28 @@ remove_at(size_t position)
 	is_dirty = true;
 }
 
-void
-pgraft_outbox_step(PgraftNode *node)
+bool
+pgraft_outbox_step(const PgraftNode *node, bool can_send)
 {
-	struct raft_status status;
-
-	if (node->raft == NULL)
-		return;
 	if (!is_open)
 		open_file();
 	if (is_dirty && pgraft_lazy_file_finish(&file, 0))
 		begin_write();
-	if (used == 0 || node->now < send_at || node->installing || node->state != PGRAFT_WORKER_RUNNING ||
-		pgraft_state_format_version() < PGRAFT_SINCE_AUDIT_TRAIL)
-		return;
-	raft_status(node->raft, &status);
-	if (status.leader == 0)
-		return;
+	if (used == 0 || node->now < send_at || !can_send)
+		return false;
 	send_at = node->now + RESEND_MS;
-	for (size_t position = 0; position < used; position += size_at(position))
-		send_record(node, status.leader, outbox + position + LENGTH_BYTES, pgraft_get_u32(outbox + position));
+	return true;
 }
 
-/* Proposes a record, or sends it to the leader.  Nobody waits for the result. */
-static void
-send_record(PgraftNode *node, raft_id leader, const unsigned char *record, uint32 length)
+bool
+pgraft_outbox_next(size_t *position, PgraftCommand *command)
 {
-	PgraftCommand command = {.kind = PGRAFT_COMMAND_AUDIT, .record = record, .record_length = length};
-	struct raft_proposal proposal;
-	StringInfoData buffer;
-	raft_index	index;
-	raft_term	term;
-
-	initStringInfo(&buffer);
-	pgraft_command_encode(&buffer, &command);
-	proposal.data = (const unsigned char *) buffer.data;
-	proposal.length = (size_t) buffer.len;
-	if (leader != node->identity.node_id)
-		(void) pgraft_send_request(node, leader, PGRAFT_REQUEST_PROPOSE, PGRAFT_NO_QUESTION, proposal.data, proposal.length);
-	else if (pgraft_node_admit_command(node) == PGRAFT_RESULT_OK)
-		(void) raft_propose(node->raft, &proposal, 1, &index, &term);
-	pfree(buffer.data);
+	if (*position >= used)
+		return false;
+	*command = (PgraftCommand) {.kind = PGRAFT_COMMAND_AUDIT, .record = outbox + *position + LENGTH_BYTES};
+	command->record_length = pgraft_get_u32(outbox + *position);
+	*position += size_at(*position);
+	return true;
 }
 
 void

@@ -254,8 +254,11 @@ extern void pgraft_outbox_add(const unsigned char *record, size_t length);
 /* Forgets the record of a command that was applied. */
 extern void pgraft_outbox_applied(const PgraftCommand *command);
 
-/* Sends the records, and begins to write the file, if either is due.  The first call reads the file. */
-extern void pgraft_outbox_step(PgraftNode *node);
+/* Reads the file at first, and then begins to write any change.  Returns whether to send the records now. */
+extern bool pgraft_outbox_step(const PgraftNode *node, bool can_send);
+
+/* Makes a command of the record at *position, which begins at 0, and advances.  Returns false at the end. */
+extern bool pgraft_outbox_next(size_t *position, PgraftCommand *command);
 
 /* Writes the last changes unless the disk hangs, and closes the file. */
 extern void pgraft_outbox_close(const PgraftNode *node);
@@ -804,6 +807,9 @@ extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation 
 
 /* Sends an operation to the leader.  Returns false if that is not possible now. */
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
+
+/* Proposes the records of the outbox, or sends them to the leader, if that is due. */
+extern void pgraft_forward_records(PgraftNode *node);
 
 /* Sends an operation to one member, which need not be the leader.  Returns false if it is not connected. */
 extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,

@@ -231,7 +231,6 @@ run_turn(void)
 		pgraft_publish(&node, false);
 		applied = node.status.entries_applied;
 		pgraft_service_step(&node);
-		pgraft_outbox_step(&node);
 		pgraft_turn_updates(&node);
 		pgraft_peers_refresh(&node);
 	} while (applied != node.status.entries_applied);

@@ -68,7 +68,7 @@ ctl_with_note(PGconn *connection, const char *sql)
 
 	warn_of_old_server(connection);
 	for (size_t i = 0; note[i] != '\0'; i++)
-		sprintf(hex + 2 * i, "%02x", note[i]);
+		snprintf(hex + 2 * i, 3, "%02x", note[i]);
 	return psprintf("%s %s CASE WHEN " LACKS_NOTE " THEN true"
 					" ELSE pg_catalog.set_config('pgraft.client_note', '%s', true) IS NOT NULL END",
 					sql, strstr(sql, " WHERE ") != NULL ? "AND" : "WHERE", hex);

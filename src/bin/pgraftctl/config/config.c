@@ -50,7 +50,9 @@ static const CtlCommand ctl_cmd_config_set = {
 	"members check the values first.  If any member rejects a value, no member is changed.  With "
 	"`--reset`, give names only.",
 	.example = "config set -h db1 work_mem=16MB max_connections=200",
-	.options = {CTL_OPTS_CONNECTION, &reset_option, &restart, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_CONNECTION, &reset_option, &restart, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
+	},
 	.run = run_set
 };
 

@@ -119,7 +119,10 @@ static const CtlCommand add_command = {
 	.summary = "add one rule",
 	.details = "Adds one rule, written as in `pg_hba.conf`.  If the rule exists, nothing is changed.",
 	.example = "hba add -h db1 'hostssl shop shop 10.0.0.0/8 scram-sha-256'",
-	.options = {CTL_OPTS_CONNECTION, &before_option, &dry_run_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_CONNECTION, &before_option, &dry_run_option, &ctl_opt_reason, &ctl_opt_timeout,
+		&ctl_opt_yes
+	},
 	.run = run_add
 };
 

@@ -69,7 +69,9 @@ const CtlCommand ctl_cmd_promote = {
 	"As in `patronictl`, the command is also called `promote-cluster`, and accepts the name of the cluster.",
 	.example = "promote -h db1",
 	.see = "[standby clusters](../deploy/standby-cluster.md#promote-the-cluster)",
-	.options = {CTL_OPTS_CONNECTION, &loss_option, &forget_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_CONNECTION, &loss_option, &forget_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
+	},
 	.run = run_promote
 };
 
@@ -87,7 +89,9 @@ const CtlCommand ctl_cmd_demote = {
 	"As in `patronictl`, the command is also called `demote-cluster`, and accepts the name of the cluster.",
 	.example = "demote -h db1 --source host=old1,old2,old3",
 	.see = "[standby clusters](../deploy/standby-cluster.md#go-back)",
-	.options = {CTL_OPTS_CONNECTION, &source_option, &return_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_CONNECTION, &source_option, &return_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
+	},
 	.run = run_demote
 };
 

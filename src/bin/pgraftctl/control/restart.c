@@ -126,7 +126,8 @@ const CtlCommand ctl_cmd_restart = {
 	.example = "restart -h db1 --rolling --pending",
 	.see = "[restart members](../operate/maintenance.md#restart-members)",
 	.options = {
-		CTL_OPTS_CONNECTION, &force_option, &rolling_option, &pending_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
+		CTL_OPTS_CONNECTION, &force_option, &rolling_option, &pending_option, &ctl_opt_reason,
+		&ctl_opt_timeout, &ctl_opt_yes
 	},
 	.run = run_restart
 };
@@ -302,7 +303,8 @@ give_task(PGconn *connection, const CtlOptions *options, Request request, const 
 		char	   *earlier = stops ? read_last_task(connection, request, id) : NULL;
 		bool		is_sent = PQstatus(connection) == CONNECTION_OK;
 		PGresult   *result =
-			ctl_try_query(connection, ctl_with_note(connection, task_queries[request]), 2, parameters, CTL_USER_TIMEOUT);
+			ctl_try_query(connection, ctl_with_note(connection, task_queries[request]), 2, parameters,
+						  CTL_USER_TIMEOUT);
 
 		if (PQresultStatus(result) == PGRES_TUPLES_OK)
 		{

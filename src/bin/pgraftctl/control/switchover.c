@@ -114,7 +114,10 @@ const CtlCommand ctl_cmd_switchover = {
 	"`ID` is the number or the name of a member.",
 	.example = "switchover -h db1 db2 --at '2030-01-31 23:00 Europe/Berlin'",
 	.see = "[a second site](../deploy/second-site.md)",
-	.options = {CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &unfit_option, &ctl_opt_reason, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_CONNECTION, &site_option, &at_option, &cancel_option, &unfit_option, &ctl_opt_reason,
+		&ctl_opt_yes
+	},
 	.run = run_switchover
 };
 

@@ -61,7 +61,9 @@ static const CtlCommand load_command = {
 	.details = "Loads `DIR/" CTL_DUMP_FILE "` into the cluster, and prints when it was saved.  It overwrites keys, "
 	"but no shared settings.  Without `--as`, it only completes an unfinished restore, and otherwise does nothing.",
 	.example = "dump load -D /srv/pg/data --as replacement",
-	.options = {CTL_OPTS_SERVER, &purpose_option, &settings_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_SERVER, &purpose_option, &settings_option, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes
+	},
 	.server = CTL_OWNS_SERVER,
 	.run = run_load
 };

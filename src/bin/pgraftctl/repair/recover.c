@@ -216,13 +216,14 @@ make_cluster(PGconn *connection, const CtlOptions *options)
 		"SELECT pgraft_is_leader() AND (SELECT count(*) FROM pgraft_get_nodes()) = 1 OR pgraft_recover()";
 	CtlWait		wait = ctl_begin_wait("the server to accept connections",
 									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
-	PGresult   *result = ctl_try_query(connection, ctl_with_note(connection, recover), 0, NULL, CTL_COMMAND_SECONDS);
+	const char *sql = ctl_with_note(connection, recover);
+	PGresult   *result = ctl_try_query(connection, sql, 0, NULL, CTL_COMMAND_SECONDS);
 
 	while (PQstatus(connection) != CONNECTION_OK && ctl_keep_waiting(&wait))
 	{
 		PQclear(result);
 		ctl_reset(connection);
-		result = ctl_try_query(connection, ctl_with_note(connection, recover), 0, NULL, CTL_COMMAND_SECONDS);
+		result = ctl_try_query(connection, sql, 0, NULL, CTL_COMMAND_SECONDS);
 	}
 	if (PQresultStatus(result) != PGRES_TUPLES_OK)
 		exit(ctl_report(connection, result));
@@ -275,7 +276,8 @@ become_primary(PGconn *connection, const CtlOptions *options, const char *began_
 		if (strcmp(answer, "force") == 0)
 		{
 			PQclear(result);
-			result = ctl_try_query(connection, ctl_with_note(connection, force), 0, NULL, CTL_COMMAND_SECONDS);
+			result = ctl_try_query(connection, ctl_with_note(connection, force), 0, NULL,
+								   CTL_COMMAND_SECONDS);
 		}
 		if (PQresultStatus(result) != PGRES_TUPLES_OK)
 			reason = pg_strdup(ctl_reason(connection));

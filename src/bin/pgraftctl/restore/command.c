@@ -51,7 +51,10 @@ const CtlCommand ctl_cmd_restore = {
 	"recovery target.  When recovery has ended, it comments out the `recovery_target` settings.",
 	.example = "restore --cluster 17/main --target-time '2030-01-31 14:30:00+00'",
 	.see = "[restore to a point in time](../operate/restore.md#restore-to-a-point-in-time)",
-	.options = {CTL_OPTS_SERVER, CTL_OPTS_TARGET, &ctl_opt_allow_gap, &ctl_opt_reason, &ctl_opt_timeout, &ctl_opt_yes},
+	.options = {
+		CTL_OPTS_SERVER, CTL_OPTS_TARGET, &ctl_opt_allow_gap, &ctl_opt_reason, &ctl_opt_timeout,
+		&ctl_opt_yes
+	},
 	.server = CTL_FINDS_SERVER,
 	.run = run_restore
 };

@@ -91,7 +91,8 @@ ctl_begin_order(const CtlOptions *options, const CtlIdentity *identity, uint32 t
 	/* a positive bigint */
 	token = token >> 1 | 1;
 	if (!take_lock() ||
-		!ctl_write_file(pgraft_member_file_path(member.directory, PGRAFT_FILE_RESTORE_NOTE), ctl_note(), 0600))
+		!ctl_write_file(pgraft_member_file_path(member.directory, PGRAFT_FILE_RESTORE_NOTE),
+						ctl_note(), 0600))
 		return false;
 	ctl_end_on_signals();
 	handle_hangups(request_end);
