@@ -205,10 +205,14 @@ sub completes
 	my @used = split(' ', $cluster->query($cluster->wait_primary(not => 3), $timelines));
 	my $last = $cluster->query($cluster->wait_primary(not => 3), 'SELECT pg_walfile_name(pg_current_wal_lsn())');
 
-	succeeds([ qw(restore --yes -D), $data{3} ], qr/is the primary, with the restored data/, 'the command of the hint');
+	succeeds([ qw(restore --yes --reason dropped -D), $data{3} ], qr/is the primary, with the restored data/, 'the command of the hint');
 	ok(-e "$directory/archive/$last", 'the newest commits are archived');
 	$cluster->wait_stable(primary => 3);
 	is($cluster->query($_, $ROWS), '1', "member $_ has the rows of the target") for 1, 2, 3;
+	is($cluster->query(3, q{SELECT action, node_id, claimed_command, reason FROM pgraft_changes JOIN (SELECT epoch AS began_epoch FROM pgraft_history WHERE kind = 'restore') h USING (began_epoch)}),
+		'restore|3|pgraftctl restore|dropped', 'the record links the order to the epoch of the restore');
+	is($cluster->query(3, q{SELECT string_agg(claimed_command, ', ' ORDER BY number) FROM pgraft_changes WHERE action = 'cancel_restore'}),
+		'pgraftctl restore, pgraftctl cancel-restore', 'the record has the cancellations by people, and none by a server');
 	is(join(' ', glob("$directory/*.before-*")), '', 'no member has needed a saved copy');
 	is($cluster->query(3, 'INSERT INTO t VALUES (2) RETURNING n'), 2, 'clients can commit');
 

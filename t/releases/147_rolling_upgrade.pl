@@ -44,6 +44,13 @@ restart(3, 'old');
 restart(3, 'new');
 restart(2, 'new');
 eventually(sub { $cluster->ask(1, q{SELECT string_agg(status, ' ') FROM pgraft_health WHERE status <> 'ok'}) }, '', 'the old primary sees no problem');
+for my $change ([ 'pause', 1 ], [ 'resume', 2 ])
+{
+	my $node = $cluster->node($change->[1]);
+
+	command_checks_all([ 'pgraftctl', $change->[0], '--reason', 'upgrade', '-h', $node->host, '-p', $node->port ], 0, [qr/^(Paused|Resumed)/],
+		[qr/the reason is not recorded/], "pgraftctl $change->[0] --reason works on server $change->[1] of a mixed cluster, and warns");
+}
 my $checks = q{SELECT check_name FROM pgraft_health WHERE check_name <> 'clocks' ORDER BY 1};
 is($cluster->query(2, $checks), $cluster->query(1, $checks), 'the new release answers the functions of the old one');
 is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a member of the new release becomes the primary');

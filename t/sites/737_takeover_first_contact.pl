@@ -15,6 +15,8 @@ $cluster->expect_failovers(operator => 1);
 $cluster->cut_link;
 $cluster->query(1, $_) for 'ALTER SYSTEM SET pgraft.standby_sites = off', 'SELECT pg_reload_conf()';
 is((ctl_at(2, failover_command(2, 'west')))[0], 0, 'the takeover succeeds') or die 'no takeover';
+$cluster->eventually_is(2, q{SELECT action, node_id, takeover FROM pgraft_changes c JOIN pgraft_history h ON h.epoch = began_epoch}, 'take_over|2|t',
+	'the takeover is recorded once, with its epoch');
 is($cluster->query(1, 'SELECT pgraft_is_primary()'), 't', 'the old site accepts writes before the contact');
 
 $cluster->{network}->drop($cluster->number(2), qw(-p tcp --dport), $cluster->{ports}{2}, PgraftNamespaces::sent_by($cluster->number(1)));
