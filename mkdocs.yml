@@ -135,6 +135,7 @@ nav:
           - REST API: reference/http-api.md
       - Behaviour:
           - Failover rules: reference/failover.md
+          - The record of changes: reference/changes.md
           - Starts and repairs: reference/repairs.md
           - Standby sites and clusters: reference/sites.md
           - Backups and the WAL archive: reference/archive.md
