@@ -10,6 +10,7 @@ use PgraftCtl qw(pgraftctl refused);
 use PgraftDrill;
 use PgraftEventually;
 use PgraftServer;
+use PgraftSession;
 use Test::More;
 use Time::HiRes qw(time);
 
@@ -223,13 +224,20 @@ sub frozen_server
 	my $seconds = time() - $frozen;
 	kill('CONT', @pids);
 	$drill->tells(qr/after an outage/);
-	sql($one, q{SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE usename = 'o''app'});
+
+	my $session = PgraftSession->new($one->connstr('postgres'));
+	my $blocked = q{FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND query ~ 'INSERT'};
+
+	$session->say('BEGIN; LOCK ' . table_on($one) . ';');
+	holds($one, "count(*) = 1 $blocked");
+	sql($one, "SELECT pg_terminate_backend(pid, 60000) $blocked; SELECT pg_terminate_backend($session->{pid})");
+	$session->end;
 	$drill->tells(qr/"error .*after an outage/s);
 
 	my ($verdict, $report) = $drill->verdict('INT');
 	is($verdict, '0|passed|0|not checked', 'outages without a loss pass');
 	cmp_ok($report->{longest_outage_seconds}, '>', $seconds - 0.1, 'a hanging commit is an outage, during which the progress goes on');
-	is("$report->{unknown_commits} $report->{errors}[0]{count}", '1 1', 'the commit of a terminated session is unknown');
+	is("$report->{unknown_commits} $report->{errors}[0]{sqlstate}", '1 57P01', 'the commit of a terminated session is unknown, with its SQLSTATE');
 	return;
 }
 

@@ -86,6 +86,7 @@ static const struct
 	{"a pause without an error", "w0a zzz w0a w0a", "1020 1020/0"},
 	{"a short pause with errors", "w0a u0a f0a w0a", "60 60/2"},
 	{"a pause in which other routes commit", "w0a zzz w1a w0a", "1040 1040/0"},
+	{"a longer pause that had no error", "w0a r1a r1a r1a w0a f0a w0a", "80 80/0 40/1"},
 	{"a pause until the end", "w0a f0a zzz", "1020 1020/1+"},
 	{"commits that are always slow", "zzz w0a zzz w0a zzz w0a", "1020 1020/0"}
 };

@@ -43,6 +43,7 @@ static bool write_row(Client *client);
 static bool read_rows(Client *client);
 static bool inspect_server(Client *client, bool is_reader);
 static PGresult *look(const Client *client, const char *before, CtlSight *sight);
+static PGresult *execute(PGconn *connection, const char *sql);
 
 int
 ctl_writer_job(void *argument)
@@ -180,8 +181,27 @@ look(const Client *client, const char *before, CtlSight *sight)
 		sql = psprintf("%s, (SELECT number FROM %s WHERE route" CTL_EQUALS "%d ORDER BY number DESC LIMIT 1)",
 					   sql, drill->table, i);
 	sight->began = ctl_now_ms();
-	result = PQexec(client->connection, sql);
+	result = execute(client->connection, sql);
 	for (int i = 0; i < drill->n_routes && PQntuples(result) == 1; i++)
 		sight->newest[i] = ctl_number_of(PQgetvalue(result, 0, i + 2));
+	return result;
+}
+
+/* Like PQexec(), but returns the first error.  A broken connection would hide the SQLSTATE of its cause. */
+static PGresult *
+execute(PGconn *connection, const char *sql)
+{
+	PGresult   *result = NULL;
+	PGresult   *next;
+
+	if (!PQsendQuery(connection, sql))
+		return NULL;
+	while ((next = PQgetResult(connection)) != NULL)
+	{
+		bool		has_failed = result != NULL && PQresultStatus(result) == PGRES_FATAL_ERROR;
+
+		PQclear(has_failed ? next : result);
+		result = has_failed ? result : next;
+	}
 	return result;
 }

@@ -160,7 +160,17 @@ ctl_ledger_is_out(const CtlLedger *ledger, int64 now)
 void
 ctl_ledger_close(CtlLedger *ledger, int64 now)
 {
+	CtlOutage	longest;
+	int			i;
+
 	end_pause(ledger, Max(now, ledger->acknowledged_at), false);
+	longest = ledger->longest_unlisted;
+	if (ledger->n_outages == 0 || longest.ms == 0)
+		return;
+	ctl_append(ledger->outages, ledger->n_outages, longest);
+	for (i = ledger->n_outages - 1; i > 0 && ledger->outages[i - 1].began > longest.began; i--)
+		ledger->outages[i] = ledger->outages[i - 1];
+	ledger->outages[i] = longest;
 }
 
 /* Records the time since the last acknowledged commit of route 0. */
@@ -172,6 +182,8 @@ end_pause(CtlLedger *ledger, int64 now, bool is_over)
 
 	if (ctl_ledger_is_out(ledger, now))
 		ctl_append(ledger->outages, ledger->n_outages, pause);
+	if (pause.ms > ledger->longest_pause)
+		ledger->longest_unlisted = ctl_ledger_is_out(ledger, now) ? (CtlOutage) {0} : pause;
 	if (is_over && pause.errors == 0 && (ledger->shortest_pause == 0 || pause.ms < ledger->shortest_pause))
 		ledger->shortest_pause = pause.ms;
 	ledger->longest_pause = Max(ledger->longest_pause, pause.ms);

@@ -91,6 +91,7 @@ typedef struct CtlLedger
 	int			errors_since;	/* the caller counts them */
 	int64		shortest_pause;
 	int64		longest_pause;
+	CtlOutage	longest_unlisted;	/* that pause, unless it is listed */
 	CtlOutage  *outages;
 	int			n_outages;
 } CtlLedger;
@@ -121,7 +122,10 @@ extern void ctl_ledger_read(CtlLedger *ledger, const CtlSight *sight);
 /* Returns whether route 0 is in an outage at this time. */
 extern bool ctl_ledger_is_out(const CtlLedger *ledger, int64 now);
 
-/* Records the end of the writes, and with it an outage that is not over. */
+/*
+ * Records the end of the writes, and with it an outage that is not over.  If there were outages, the longest
+ * pause becomes one of them.
+ */
 extern void ctl_ledger_close(CtlLedger *ledger, int64 now);
 
 /* Records rows that the final check has found.  Numbers that were never sent are ignored. */
