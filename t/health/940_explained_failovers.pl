@@ -169,7 +169,7 @@ sub same_everywhere
 	$cluster->start_node($standby);
 	$cluster->wait_ok('a standby has the same steps after a snapshot and a restart', sub { ($cluster->ask($standby, $STEPS) // '') eq $steps });
 	refused([ 'history', at($standby), '--epoch', 99 ], 1, qr/the history has no epoch 99.*oldest epoch is 1,/s, 'an unknown epoch');
-	refused([ 'history', at($standby), '--epoch', $_ ], 2, qr/--epoch, unless it is "last"/, "the epoch \"$_\"") for 0, 'newest';
+	refused([ 'history', at($standby), '--epoch', $_ ], 2, qr/use --epoch=last/, "the epoch \"$_\"") for 0, 'newest';
 	return;
 }
 
@@ -177,8 +177,12 @@ sub old_objects
 {
 	my $primary = $cluster->wait_primary;
 
+	$cluster->query($primary, 'SET synchronous_commit = local; CREATE ROLE monitor LOGIN IN ROLE pgraft_monitor; CREATE ROLE watcher LOGIN;
+		GRANT SELECT ON pgraft_history, pg_stat_pgraft_members TO watcher; GRANT EXECUTE ON FUNCTION pgraft_ha_history, pgraft_stat_members TO watcher');
+	like(history($primary, '-U', 'monitor'), qr/no commit lost.*kernel patch/s, 'a member of pgraft_monitor sees everything');
+	like(history($primary, '-U', 'watcher'), qr/shut down .* proof unknown/, 'a role with grants on the older views still gets the list');
 	$cluster->query($primary, "SET synchronous_commit = local; DROP EXTENSION pgraft CASCADE; CREATE EXTENSION pgraft VERSION '1.6'");
-	like(history($primary), qr/the primary was shut down .* proof not recorded/, 'the list works with the objects of 1.6');
+	like(history($primary), qr/the primary was shut down .* proof unknown/, 'the list works with the objects of 1.6');
 	like(history($primary, '--epoch', 2), qr/the evidence is unknown.*writes resumed on node/s, 'so does the timeline');
 	is(decode_json(history($primary, '--json'))->[1]{loss}, 'unknown', 'and JSON');
 	return;

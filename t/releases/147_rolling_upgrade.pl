@@ -92,6 +92,8 @@ is($cluster->query(2, "SELECT count(*) > 0 FROM my_$_"), 't', "a user's view of 
   for qw(pgraft_health pgraft_history pg_stat_pgraft_ha);
 $cluster->eventually_is(2, 'SET ROLE watcher; SELECT count(code) FROM pgraft_health', 0, 'a privilege outlasts the update');
 is($cluster->query(2, 'SELECT count(*) FROM pgraft_history WHERE cause IS NULL'), 0, 'each epoch has a cause');
+is($cluster->query(2, q{SELECT string_agg(code, ' ' ORDER BY step) FROM pgraft_history_steps WHERE epoch = 2 AND event IN ('chosen', 'loss')}),
+	'unknown unknown', 'an epoch of the older format has no reasons and no proof');
 
 is($cluster->query(2, 'SELECT count(DISTINCT release), min(level) = max(cluster_level), count(*) FROM pgraft_releases()'), '1|t|3',
 	'after the update, all members have one release and use what it can read');

@@ -23,6 +23,7 @@
 #include "status/status.h"
 
 #define UNDEFINED_FUNCTION "42883"
+#define INSUFFICIENT_PRIVILEGE "42501"
 
 /* A member that was removed has no name any more. */
 #define NAME_OF(id) "(SELECT m.name FROM pg_stat_pgraft_members m WHERE m.node_id = " id ")"
@@ -80,14 +81,15 @@ static const char *const objects_query =
 " (SELECT * FROM changes WHERE began_epoch = h.epoch ORDER BY number DESC LIMIT 1) c ON true ORDER BY h.epoch";
 
 static const char *const table_query =
-"SELECT epoch, began_at::timestamptz(0), change, old_primary, new_primary, duration, timeline, fork_lsn, loss, cause"
+"SELECT epoch, date_trunc('second', began_at) AS began_at, change,"
+" old_primary, new_primary, duration, timeline, fork_lsn, loss, cause"
 " FROM (SELECT h.epoch AS after, 0 AS number, h.epoch, h.began_at, h.reason AS change,"
 " " MEMBER("h.old_primary") " AS old_primary, " MEMBER("h.new_primary") " AS new_primary,"
 " CASE WHEN h.promoted THEN round(h.duration) || ' ms' WHEN h.ended_at IS NULL THEN 'in progress'"
 " ELSE 'failed' END AS duration, h.timeline, h.fork_lsn,"
 " CASE WHEN h.lost_commits IS NOT NULL THEN format('%s commits, %s bytes', h.lost_commits, h.possible_loss)"
 " WHEN h.loss_accepted THEN coalesce('at least ' || nullif(h.possible_loss, 0) || ' bytes', 'unknown amount')"
-" ELSE CASE " LOSS_CODE " WHEN 'none' THEN 'no commit lost' WHEN 'unknown' THEN 'proof not recorded'"
+" ELSE CASE " LOSS_CODE " WHEN 'none' THEN 'no commit lost' WHEN 'unknown' THEN 'proof unknown'"
 " WHEN 'possible' THEN 'unknown amount' WHEN 'not_proven' THEN 'not proven' END END AS loss, h.cause"
 " FROM pgraft_history h UNION ALL SELECT c.epoch, c.number, NULL, c.changed_at, " CHANGE_TEXT ","
 " NULL, NULL, NULL, NULL, NULL, NULL, NULL FROM changes c) r ORDER BY after NULLS FIRST, number";
@@ -142,8 +144,10 @@ check_epoch(CtlOptions *options, const char *value)
 {
 	(void) options;
 	wanted_epoch = 0;
-	return pg_strcasecmp(value, "last") == 0 ||
-		ctl_read_int64("--epoch, unless it is \"last\",", value, 1, PG_INT64_MAX, &wanted_epoch);
+	if (pg_strcasecmp(value, "last") == 0 || ctl_read_int64("--epoch", value, 1, PG_INT64_MAX, &wanted_epoch))
+		return true;
+	pg_log_error_hint("For the newest epoch, use --epoch=last.");
+	return false;
 }
 
 static int
@@ -162,8 +166,9 @@ run_history(CtlOptions *options)
 		sources = old_sources;
 		if (epoch_option != NULL || only_actions)
 		{
-			pg_log_warning("this server or its SQL objects are too old to show evidence and changes by people");
-			pg_log_warning_hint("Upgrade pgraft on all members, and then run \"ALTER EXTENSION pgraft UPDATE\".");
+			pg_log_warning("evidence and changes by people are not available");
+			pg_log_warning_hint("They need the role pgraft_monitor, and a newer library and extension than "
+								PGRAFT_MIN_RELEASE ".");
 		}
 	}
 	if (epoch_option != NULL)
@@ -173,7 +178,7 @@ run_history(CtlOptions *options)
 	return CTL_OK;
 }
 
-/* Returns whether both the SQL objects and the server's library are newer than release 1.6. */
+/* Returns whether the SQL objects and the library are newer than 1.6, and the role may read the new views. */
 static bool
 has_explanations(PGconn *connection)
 {
@@ -184,9 +189,11 @@ has_explanations(PGconn *connection)
 
 	if (ctl_is_too_old(version) || strcmp(version, PGRAFT_MIN_RELEASE) == 0)
 		return false;
-	result = ctl_try_query(connection, "SELECT FROM pgraft_history_steps LIMIT 1", 0, NULL, CTL_USER_TIMEOUT);
+	result = ctl_try_query(connection, "SELECT (SELECT count(*) FROM pgraft_history_steps), count(*)"
+						   " FROM pgraft_changes", 0, NULL, CTL_USER_TIMEOUT);
 	state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	is_missing = state != NULL && strcmp(state, UNDEFINED_FUNCTION) == 0;
+	is_missing = state != NULL &&
+		(strcmp(state, UNDEFINED_FUNCTION) == 0 || strcmp(state, INSUFFICIENT_PRIVILEGE) == 0);
 	PQclear(result);
 	return !is_missing;
 }
