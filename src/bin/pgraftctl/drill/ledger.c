@@ -177,13 +177,14 @@ ctl_ledger_close(CtlLedger *ledger, int64 now)
 static void
 end_pause(CtlLedger *ledger, int64 now, bool is_over)
 {
+	static const CtlOutage none = {0};
 	int64		began = ledger->acknowledged_at;
 	CtlOutage	pause = {began, now - began, ledger->errors_since, is_over};
 
 	if (ctl_ledger_is_out(ledger, now))
 		ctl_append(ledger->outages, ledger->n_outages, pause);
 	if (pause.ms > ledger->longest_pause)
-		ledger->longest_unlisted = ctl_ledger_is_out(ledger, now) ? (CtlOutage) {0} : pause;
+		ledger->longest_unlisted = ctl_ledger_is_out(ledger, now) ? none : pause;
 	if (is_over && pause.errors == 0 && (ledger->shortest_pause == 0 || pause.ms < ledger->shortest_pause))
 		ledger->shortest_pause = pause.ms;
 	ledger->longest_pause = Max(ledger->longest_pause, pause.ms);
