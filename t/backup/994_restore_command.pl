@@ -163,6 +163,8 @@ sub after_a_crash
 	$cluster->start_run($_) for 2, 3;
 	ok($command->finish, 'a restore that waits for its majority') or diag($said);
 	$cluster->wait_stable(primary => 1);
+	is($cluster->query(1, 'SELECT action, interface, role_name, claimed_command, began_epoch > epoch FROM pgraft_changes ORDER BY number DESC LIMIT 1'),
+		'restore|file||pgraftctl restore|t', 'a restore without a primary is recorded');
 	return $time;
 }
 
