@@ -4,8 +4,8 @@
  *	  Keeps the audit records of changes that have no command in the log.
  *
  * Such a change may be made without a majority, and must not wait for its record.  So the record waits here,
- * and forward.c sends it until this member has applied it.  The audit trail ignores duplicates.  The file
- * "audit_outbox" keeps the records across a restart.
+ * and audit_delivery.c sends it until this member has applied it.  The audit trail ignores duplicates.  The
+ * file "audit_outbox" keeps the records across a restart.
  *
  * Event loop only.
  *

@@ -263,6 +263,11 @@ extern bool pgraft_outbox_next(size_t *position, PgraftCommand *command);
 /* Writes the last changes unless the disk hangs, and closes the file. */
 extern void pgraft_outbox_close(const PgraftNode *node);
 
+/* ---- audit_delivery.c ---- */
+
+/* Proposes the records of the outbox, or sends them to the leader, if that is due. */
+extern void pgraft_deliver_records(PgraftNode *node);
+
 /* ---- mark_file.c ---- */
 
 /* Opens the file, and restores the records from it. */
@@ -807,9 +812,6 @@ extern bool pgraft_is_own_removal(const PgraftNode *node, const PgraftOperation 
 
 /* Sends an operation to the leader.  Returns false if that is not possible now. */
 extern bool pgraft_forward(PgraftNode *node, PgraftOperation *op);
-
-/* Proposes the records of the outbox, or sends them to the leader, if that is due. */
-extern void pgraft_forward_records(PgraftNode *node);
 
 /* Sends an operation to one member, which need not be the leader.  Returns false if it is not connected. */
 extern bool pgraft_query_member(PgraftNode *node, PgraftOperation *op, raft_id peer, uint64 argument,

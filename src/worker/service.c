@@ -83,7 +83,7 @@ pgraft_service_step(PgraftNode *node)
 	for (i = pgraft_operation_count() - 1; i >= 0; i--)
 		if (i < pgraft_operation_count())
 			step_operation(node, pgraft_operation_active(i));
-	pgraft_forward_records(node);
+	pgraft_deliver_records(node);
 	node->status.queue_depth = pgraft_operation_count();
 }
 

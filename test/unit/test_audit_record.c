@@ -40,7 +40,7 @@ static void
 test_limits(void)
 {
 	char		wide[2 * PGRAFT_AUDIT_RECORD_MAX + 1] = "";
-	PgraftAuditRecord record = {.id = 7, .time = -8, .epoch = 9, .member = 10, .via = 11, .is_takeover = true};
+	PgraftAuditRecord record = {.id = 7, .time = -8, .epoch = 9, .member = 10, .via = 11};
 	PgraftAuditRecord decoded;
 	size_t		length;
 	int			accepted = 0;
@@ -49,6 +49,7 @@ test_limits(void)
 		memcpy(wide + i, "\303\244", 2);
 	for (int i = 0; i < PGRAFT_AUDIT_TEXTS; i++)
 		record.texts[i] = wide;
+	record.is_takeover = true;
 	length = pgraft_audit_encode(&record, encoded);
 	ok(pgraft_audit_decode(&decoded, encoded, length) && decoded.id == 7 && decoded.time == -8 &&
 	   decoded.epoch == 9 && decoded.member == 10 && decoded.via == 11 && decoded.is_takeover,
