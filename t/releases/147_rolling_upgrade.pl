@@ -15,6 +15,7 @@ use warnings FATAL => 'all';
 use PgraftCluster;
 use PgraftEventually;
 use PgraftRelease;
+use PgraftReport qw(report);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -53,6 +54,9 @@ for my $change ([ 'pause', 1 ], [ 'resume', 2 ])
 }
 my $checks = q{SELECT check_name FROM pgraft_health WHERE check_name <> 'clocks' ORDER BY 1};
 is($cluster->query(2, $checks), $cluster->query(1, $checks), 'the new release answers the functions of the old one');
+my $report = report('a report on both releases', '-h', $cluster->node(1)->host, '-p', $cluster->node(1)->port);
+is_deeply([ grep { !$report->{$_} } qw(differences.txt 1-node1/status.txt 1-node1/health.txt 1-node1/settings.txt 2-node2/messages.log) ], [],
+	'a report has the views of both releases');
 is($cluster->query(2, 'SELECT pgraft_switchover(2)'), 2, 'a member of the new release becomes the primary');
 $cluster->wait_stable;
 $cluster->wait_writes($writer, 50);
