@@ -86,6 +86,7 @@ sub through_proxy
 		options => [ '--directory', "$sockets/proxy" ]);
 	eventually(sub { $proxy->ask('transaction', 'user=dba password=one') }, 'dba', 'the proxy serves a client');
 	change($primary, [ 'pause', '-d', $proxy->connection('transaction', 'user=dba password=one') ], 'pause by pause');
+	is($proxy->ask('transaction', 'user=dba password=one', 'SHOW search_path'), '"$user", public', 'the next client of the pool has its own settings');
 	$proxy->ask('transaction', 'user=dba password=one', 'SELECT public.pgraft_resume()');
 	is($cluster->query($primary, q{SELECT action, interface, reason IS NULL, claimed_user IS NULL FROM pgraft_changes WHERE role_name = 'dba' ORDER BY number}),
 		"pause|proxy|f|f\nresume|proxy|t|t", 'the next client of the pool inherits no reason');

@@ -52,6 +52,7 @@
 	" FROM pg_catalog.pg_extension e JOIN pg_catalog.pg_namespace n" \
 	" ON n.oid = e.extnamespace WHERE e.extname = 'pgraft'"
 
+static bool is_in_transaction_pool(PGconn *connection, int seconds);
 static void find_schema(PGconn *connection, int seconds);
 static void print_notice(void *arg, const PGresult *notice);
 static bool is_for_replication(PGconn *connection);
@@ -98,9 +99,21 @@ ctl_settle_session(PGconn *connection, int seconds)
 		return;
 	if (PQoptions(connection) != NULL && strstr(PQoptions(connection), "_timeout") != NULL)
 		limits = "";
-	if (!allows_poolers || !ctl_is_pooled(connection, seconds))
+	if (allows_poolers ? !ctl_is_pooled(connection, seconds) : !is_in_transaction_pool(connection, seconds))
 		PQclear(ctl_try_query(connection, psprintf("%s%s", SETTINGS, limits), 0, NULL, seconds));
 	find_schema(connection, seconds);
+}
+
+/* Returns whether the proxy shares the session with other clients, which would inherit its settings. */
+static bool
+is_in_transaction_pool(PGconn *connection, int seconds)
+{
+	PGresult   *mode = ctl_try_query(connection, "SET TRANSACTION ISOLATION LEVEL READ COMMITTED;"
+									 "SELECT pg_catalog.current_setting('pgraft.proxy_pool_mode', true)", 0, NULL, seconds);
+	bool		is_shared = PQntuples(mode) == 1 && strcmp(PQgetvalue(mode, 0, 0), "transaction") == 0;
+
+	PQclear(mode);
+	return is_shared;
 }
 
 /* A pooler gives its clients process ids of its own. */
