@@ -25,6 +25,12 @@
 /* Stands for text that may contain a secret. */
 #define PGRAFT_LEFT_OUT "(left out)"
 
+/* The domain of the messages that cannot contain one: see plain_messages.h. */
+#define PGRAFT_PLAIN_DOMAIN "pgraft-plain"
+
+/* The entry point of the worker that makes a change for an HTTP client, and so counts as a session. */
+#define PGRAFT_HTTP_CHANGE_FUNCTION "pgraft_http_change_main"
+
 typedef struct PgraftMessage
 {
 	pg_crc32c	checksum;		/* of all that follows */

@@ -36,6 +36,7 @@
 #include "storage/fd.h"
 #include "storage/standby.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

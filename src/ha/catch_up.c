@@ -20,6 +20,7 @@
 #include "access/xlogrecovery.h"
 #include "replication/walreceiver.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/repair_wal.h"
 #include "pgraft/shmem.h"
 

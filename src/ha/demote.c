@@ -36,6 +36,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/crash_restart.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"

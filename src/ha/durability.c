@@ -21,6 +21,7 @@
 #include "miscadmin.h"
 
 #include "pgraft/ha_problems.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/shmem.h"
 
 #include "internal.h"

@@ -22,6 +22,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/ha_problems.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/walreceiver.h"

@@ -63,6 +63,7 @@
 #include "utils/ps_status.h"
 
 #include "pgraft/descriptors.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/state_file.h"

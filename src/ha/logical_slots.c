@@ -36,6 +36,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/slot_sync.h"

@@ -23,6 +23,7 @@
 #include "postmaster/bgworker.h"
 
 #include "pgraft/ha_problems.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"

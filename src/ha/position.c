@@ -30,6 +30,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/floor.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

@@ -42,6 +42,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/compat.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/shmem.h"
 
 #include "executor_internal.h"

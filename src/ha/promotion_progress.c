@@ -29,6 +29,7 @@
 #include "utils/wait_event.h"
 
 #include "pgraft/bytes.h"
+#include "pgraft/plain_messages.h"
 
 #include "executor_internal.h"
 

@@ -17,6 +17,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/proxies.h"
 #include "pgraft/settings.h"

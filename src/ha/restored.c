@@ -30,6 +30,7 @@
 #include "access/xlogrecovery.h"
 #include "utils/guc.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/settings.h"
 

@@ -22,6 +22,7 @@
 #include "replication/walreceiver.h"
 #include "storage/spin.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/walreceiver.h"

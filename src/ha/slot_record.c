@@ -27,6 +27,7 @@
 #include "utils/memutils.h"
 
 #include "pgraft/ha_problems.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/slot_sync.h"

@@ -42,6 +42,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/slot_copies.h"

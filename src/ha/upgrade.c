@@ -26,6 +26,7 @@
 #include "access/xlog.h"
 #include "replication/slot.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/restore_policy.h"
 #include "pgraft/restored.h"
 #include "pgraft/shmem.h"

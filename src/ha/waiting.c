@@ -18,6 +18,7 @@
 #include "lib/stringinfo.h"
 
 #include "pgraft/floor.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

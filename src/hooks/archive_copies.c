@@ -28,6 +28,7 @@
 #include "pgraft/archive_files.h"
 #include "pgraft/disk_room.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 /* A copy must leave a quarter of its disk free, or this much if that is less. */

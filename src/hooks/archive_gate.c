@@ -41,6 +41,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

@@ -47,6 +47,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/shmem.h"
 
 #define STATUS_DIRECTORY XLOGDIR "/archive_status"

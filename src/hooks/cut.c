@@ -43,6 +43,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 
 static bool can_end_at(const ControlFileData *control, XLogRecPtr end);
 static void remove_segments_after(XLogSegNo last);

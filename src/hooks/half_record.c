@@ -36,6 +36,7 @@
 #include "storage/ipc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/walreceiver.h"
 
 static void write_empty_segment(TimeLineID timeline, XLogSegNo segment);

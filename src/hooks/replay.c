@@ -71,6 +71,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/request.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/shmem.h"

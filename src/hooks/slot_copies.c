@@ -37,6 +37,7 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/slot_copies.h"
 
 #define SLOT_DIR "pg_replslot"

@@ -62,6 +62,7 @@
 #include "pgraft/control_file.h"
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/restored.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"

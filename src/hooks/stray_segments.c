@@ -25,6 +25,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 
 static int	compare_descending(const void *a, const void *b);
 static void hide_segment(const PgraftSegment *segment);

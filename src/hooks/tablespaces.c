@@ -39,6 +39,7 @@
 
 #include "pgraft/copy.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 
 /*
  * The name counts as the member's own (keep.c of pgraftctl), so a new copy of the

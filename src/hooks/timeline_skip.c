@@ -38,6 +38,7 @@
 
 #include "pgraft/archive_files.h"
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/restore_policy.h"
 
 static void end_redo(void);

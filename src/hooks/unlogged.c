@@ -49,6 +49,7 @@
 #include "storage/shmem.h"
 
 #include "pgraft/hooks.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/state_file.h"
 
 #define ASIDE "pgsql_tmp.pgraft"

@@ -30,6 +30,7 @@
 #include "storage/shmem.h"
 #include "utils/memutils.h"
 
+#include "pgraft/messages.h"
 #include "pgraft/settings.h"
 
 #include "change.h"
@@ -337,7 +338,7 @@ start_worker(void)
 	worker.bgw_restart_time = BGW_NEVER_RESTART;
 	worker.bgw_notify_pid = MyProcPid;
 	snprintf(worker.bgw_library_name, sizeof(worker.bgw_library_name), "pgraft");
-	strlcpy(worker.bgw_function_name, "pgraft_http_change_main", BGW_MAXLEN);
+	strlcpy(worker.bgw_function_name, PGRAFT_HTTP_CHANGE_FUNCTION, BGW_MAXLEN);
 	strlcpy(worker.bgw_name, "pgraft http change", BGW_MAXLEN);
 	strlcpy(worker.bgw_type, "pgraft http change", BGW_MAXLEN);
 	started = RegisterDynamicBackgroundWorker(&worker, &handle);

@@ -26,6 +26,7 @@
 #include "postmaster/postmaster.h"
 #include "utils/varlena.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"

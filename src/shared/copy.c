@@ -48,6 +48,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/ha.h"
 #include "pgraft/net.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/start_policy.h"
 #include "pgraft/storage.h"

@@ -21,6 +21,7 @@
 #include "utils/varlena.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/ports.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"

@@ -55,6 +55,7 @@
 #include "pgraft/copy.h"
 #include "pgraft/floor.h"
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_file.h"
 

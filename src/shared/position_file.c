@@ -35,6 +35,7 @@
 
 #include "pgraft/floor.h"
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

@@ -42,31 +42,9 @@ static void keep_message(ErrorData *error);
 static bool is_constant_of_ours(const char *text);
 static bool is_own_process(void);
 static void describe(PgraftMessage *message, const ErrorData *error, bool is_own);
-static bool is_trusted_file(const char *name);
 static void append_without_strings(PgraftMessage *message, const char *format, const char *text);
 static void append(PgraftMessage *message, const char *text, size_t length);
 static const char *show_messages(void);
-
-/*
- * The source files whose messages quote only pgraft's own words, paths, addresses and names of members, roles
- * and slots.  A file that passes on the words of libpq or of another program, a configuration line or a
- * client's text must not be listed.
- */
-static const char *const trusted_files[] = {
-	/* src/worker and src/state */
-	"cluster_document.c", "disk.c", "format_version.c", "join.c", "lazy_file.c", "lost.c", "mistaken.c",
-	"moved.c", "node.c", "open.c", "operations.c", "peers.c", "policy_host.c", "recover.c", "removed.c",
-	"replaced.c", "report.c", "revision.c", "revoked.c", "rollback.c", "takeover.c", "task.c",
-	/* src/ha */
-	"archive.c", "catch_up.c", "demote.c", "durability.c", "executor_standby.c", "hook.c", "logical_slots.c",
-	"poolers.c", "position.c", "promote.c", "promotion_progress.c", "proxies.c", "restored.c", "seal.c",
-	"slot_access.c", "slot_record.c", "slots.c", "upgrade.c", "waiting.c",
-	/* src/hooks */
-	"archive_copies.c", "archive_gate.c", "archive_refusal.c", "cut.c", "half_record.c", "replay.c",
-	"slot_copies.c", "start.c", "stray_segments.c", "tablespaces.c", "timeline_skip.c", "unlogged.c",
-	/* src/shared and src/http */
-	"copy.c", "late_address.c", "listen.c", "local_state.c", "position_file.c", "server_certificate.c"
-};
 
 /* The first slot of each section, and the end of the last. */
 static const int sections[] = {0, PGRAFT_SESSION_SLOTS, PGRAFT_MESSAGE_SLOTS};
@@ -130,7 +108,7 @@ pgraft_recent_messages(uint64 *changes)
 static int
 find_library(struct dl_phdr_info *object, size_t size, void *arg)
 {
-	uintptr_t	constant = (uintptr_t) trusted_files[0];
+	uintptr_t	constant = (uintptr_t) PGRAFT_PLAIN_DOMAIN;
 
 	(void) size;
 	(void) arg;
@@ -205,12 +183,13 @@ is_constant_of_ours(const char *text)
 	return (uintptr_t) text >= constants_begin && (uintptr_t) text < constants_end;
 }
 
-/* Returns whether this process runs no statements of users. */
+/* Returns whether this process runs no statements or changes of clients. */
 static bool
 is_own_process(void)
 {
 	if (MyBgworkerEntry != NULL)
-		return strcmp(MyBgworkerEntry->bgw_library_name, "pgraft") == 0;
+		return strcmp(MyBgworkerEntry->bgw_library_name, "pgraft") == 0 &&
+			strcmp(MyBgworkerEntry->bgw_function_name, PGRAFT_HTTP_CHANGE_FUNCTION) != 0;
 	return !IsUnderPostmaster || MyBackendType == B_STARTUP || MyBackendType == B_WAL_RECEIVER ||
 		MyBackendType == B_ARCHIVER || MyBackendType == B_CHECKPOINTER;
 }
@@ -222,27 +201,18 @@ describe(PgraftMessage *message, const ErrorData *error, bool is_own)
 	const char *process = !IsUnderPostmaster ? "postmaster" :
 		is_own && MyBgworkerEntry != NULL ? MyBgworkerEntry->bgw_type : GetBackendTypeDesc(MyBackendType);
 	const char *text = is_own && error->message != NULL ? error->message : "";
-	bool		is_trusted = is_own && is_trusted_file(error->filename);
+	bool		is_plain = is_own && error->domain != NULL && strcmp(error->domain, PGRAFT_PLAIN_DOMAIN) == 0;
 
 	snprintf(message->text, sizeof(message->text), "%s %s %s %s:%d: ", process, error_severity(error->elevel),
 			 unpack_sql_state(error->sqlerrcode), error->filename, error->lineno);
-	if (is_trusted)
+	if (is_plain)
 		append(message, text, SIZE_MAX);
 	else
 		append_without_strings(message, error->message_id, text);
 	if (error->detail == NULL)
 		return;
 	append(message, "  DETAIL: ", SIZE_MAX);
-	append(message, is_trusted ? error->detail : PGRAFT_LEFT_OUT, SIZE_MAX);
-}
-
-static bool
-is_trusted_file(const char *name)
-{
-	for (size_t i = 0; i < lengthof(trusted_files); i++)
-		if (strcmp(trusted_files[i], name) == 0)
-			return true;
-	return false;
+	append(message, is_plain ? error->detail : PGRAFT_LEFT_OUT, SIZE_MAX);
 }
 
 /*

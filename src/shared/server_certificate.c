@@ -24,6 +24,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/certificates.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 static bool take_file(PgraftTlsReport *report);

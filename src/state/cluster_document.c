@@ -28,6 +28,7 @@
 #include "pgraft/bytes.h"
 #include "pgraft/ha.h"
 #include "pgraft/kv_store.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 

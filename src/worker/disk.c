@@ -16,6 +16,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"

@@ -19,6 +19,7 @@
 #include "postgres.h"
 
 #include "pgraft/command.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
 

@@ -19,6 +19,7 @@
 
 #include "common/file_perm.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/thread.h"
 
 #include "internal.h"

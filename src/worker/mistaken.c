@@ -33,6 +33,7 @@
 
 #include "pgraft/admission.h"
 #include "pgraft/claim.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"

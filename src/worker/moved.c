@@ -34,6 +34,8 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
+
 #include "internal.h"
 
 #define RECHECK_MS 1000

@@ -18,6 +18,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 

@@ -18,6 +18,7 @@
 #include "storage/ipc.h"
 
 #include "pgraft/kv_store.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
 

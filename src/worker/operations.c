@@ -17,6 +17,8 @@
 #include "postmaster/interrupt.h"
 #include "utils/memutils.h"
 
+#include "pgraft/plain_messages.h"
+
 #include "internal.h"
 
 #define REMOTE_OPERATIONS 256	/* requests of other members in progress */

@@ -25,6 +25,7 @@
 
 #include "pgraft/admission.h"
 #include "pgraft/certificates.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/takeover.h"
 

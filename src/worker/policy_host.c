@@ -19,6 +19,7 @@
 
 #include "storage/pmsignal.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
 #include "pgraft/walreceiver.h"

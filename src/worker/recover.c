@@ -39,6 +39,7 @@
 #include "pgraft/command.h"
 #include "pgraft/epoch_kinds.h"
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/request.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"

@@ -28,6 +28,8 @@
 
 #include "storage/fd.h"
 
+#include "pgraft/plain_messages.h"
+
 #include "internal.h"
 
 #define INFIX ".removed-"

@@ -23,6 +23,7 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/takeover.h"
 

@@ -14,6 +14,8 @@
  */
 #include "postgres.h"
 
+#include "pgraft/plain_messages.h"
+
 #include "internal.h"
 
 raft_u64

@@ -36,6 +36,7 @@
 #include "pgraft/claim.h"
 #include "pgraft/copy.h"
 #include "pgraft/kv_store.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/version.h"
 

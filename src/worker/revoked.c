@@ -25,6 +25,7 @@
 #include "storage/fd.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 
 #include "internal.h"
 

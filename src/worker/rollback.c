@@ -24,6 +24,7 @@
 
 #include "pgraft/ha.h"
 #include "pgraft/member_formats.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_file.h"

@@ -20,6 +20,7 @@
 #include "utils/guc.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"

@@ -37,6 +37,7 @@
 #include "access/xlogrecovery.h"
 
 #include "pgraft/ha.h"
+#include "pgraft/plain_messages.h"
 #include "pgraft/positions.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
