@@ -50,6 +50,7 @@ static const char *show_messages(void);
 static const int sections[] = {0, PGRAFT_SESSION_SLOTS, PGRAFT_MESSAGE_SLOTS};
 
 static Ring *ring = NULL;
+static bool is_requested = false;	/* pgraft.recent_messages */
 static emit_log_hook_type previous_log_hook = NULL;
 
 /* The segment of this library that has its string constants. */
@@ -60,15 +61,13 @@ static uintptr_t constants_end = 0;
 void
 pgraft_define_recent_messages(void)
 {
-	static char *messages = NULL;
-
-	DefineCustomStringVariable("pgraft.recent_messages",
-							   "Shows members of pgraft_monitor the recent log messages of pgraft on this server.",
-							   NULL,
-							   &messages,
-							   "",
-							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
-							   NULL, NULL, show_messages);
+	DefineCustomBoolVariable("pgraft.recent_messages",
+							 "Shows members of pgraft_monitor the recent log messages of pgraft on this server.",
+							 NULL,
+							 &is_requested,
+							 false,
+							 PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							 NULL, NULL, show_messages);
 }
 
 /* PostgreSQL's own shared memory would be lost in the crash restart that demotes a primary. */
@@ -253,11 +252,12 @@ append(PgraftMessage *message, const char *text, size_t length)
 		message->text[end++] = text[i] >= ' ' && text[i] <= '~' ? text[i] : '?';
 }
 
-/* It raises no error, because PostgreSQL 15 also calls it when anybody reads pg_settings. */
+/* Formats the ring, but only on request: PostgreSQL 15 also calls this for each read of pg_settings. */
 static const char *
 show_messages(void)
 {
-	if (!OidIsValid(MyDatabaseId) || !has_privs_of_role(GetUserId(), get_role_oid("pgraft_monitor", true)))
+	if (!is_requested || !OidIsValid(MyDatabaseId) ||
+		!has_privs_of_role(GetUserId(), get_role_oid("pgraft_monitor", true)))
 		return "";
 	return ring != NULL ? pgraft_format_messages(ring->slots) : "";
 }

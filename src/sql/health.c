@@ -98,21 +98,22 @@ pgraft_sql_health_findings(PG_FUNCTION_ARGS)
  * ----------------------------------------------------------------
  */
 
+static bool is_requested = false;	/* pgraft.health_summary */
+
 /* A setting works with the SQL objects of any release, which a witness never updates. */
 void
 pgraft_define_health_summary(void)
 {
-	static char *summary = NULL;
-
-	DefineCustomStringVariable("pgraft.health_summary",
-							   "Shows members of pgraft_monitor whether anybody can write, and the causes of all problems.",
-							   NULL,
-							   &summary,
-							   "",
-							   PGC_INTERNAL, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
-							   NULL, NULL, show_summary);
+	DefineCustomBoolVariable("pgraft.health_summary",
+							 "Shows members of pgraft_monitor whether anybody can write, and the causes of all problems.",
+							 NULL,
+							 &is_requested,
+							 false,
+							 PGC_USERSET, GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL,
+							 NULL, NULL, show_summary);
 }
 
+/* Runs all checks, but only on request: PostgreSQL 15 also calls this for each read of pg_settings. */
 static const char *
 show_summary(void)
 {
@@ -123,7 +124,8 @@ show_summary(void)
 	StringInfoData json;
 	ListCell   *cell;
 
-	if (!OidIsValid(MyDatabaseId) || !has_privs_of_role(GetUserId(), get_role_oid("pgraft_monitor", true)))
+	if (!is_requested || !OidIsValid(MyDatabaseId) ||
+		!has_privs_of_role(GetUserId(), get_role_oid("pgraft_monitor", true)))
 		return "";
 	health = pgraft_check_health();
 	initStringInfo(&json);

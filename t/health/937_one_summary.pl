@@ -87,7 +87,7 @@ sub paused_cluster
 	unlike(page(2), qr/A failover would take/, 'a paused cluster promises no failover');
 
 	$cluster->query(1, 'CREATE ROLE stranger');
-	is($cluster->query(1, q{SET ROLE stranger; SELECT current_setting('pgraft.health_summary')}), '', 'the summary needs pgraft_monitor');
+	is($cluster->query(1, q{SET ROLE stranger; SELECT set_config('pgraft.health_summary', 'on', true)}), '', 'the summary needs pgraft_monitor');
 	return;
 }
 

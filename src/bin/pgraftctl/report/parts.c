@@ -67,7 +67,11 @@ typedef struct Part
 
 /* What needs only shared memory comes first, because a server with a hung disk may stop answering. */
 static const Part parts[] = {
-	{.file = "messages.log", .title = "log messages", .sql = "SHOW pgraft.recent_messages", .is_text = true},
+	/* current_setting() fails with a clear code if the library is too old */
+	{
+		.file = "messages.log", .title = "log messages", .is_text = true,
+		.sql = "SELECT set_config('pgraft.recent_messages', 'on', true) FROM current_setting('pgraft.recent_messages')"
+	},
 	{
 		.file = "versions.txt", .title = "server",
 		.sql = UPRIGHT("SELECT version(), current_setting('pgraft.mode') AS mode, pg_is_in_recovery() AS in_recovery,"

@@ -252,7 +252,9 @@ const CtlCommand ctl_cmd_members = {
 	"SELECT coalesce(json_agg(json_strip_nulls(row_to_json(rows))), '[]') FROM (" rows ") rows"
 
 /* What src/health concludes for people.  It is null on a server of 1.6. */
-#define SUMMARY "nullif(current_setting('pgraft.health_summary', true), '')::json"
+#define SUMMARY \
+	"CASE WHEN current_setting('pgraft.health_summary', true) IS NOT NULL" \
+	" THEN nullif(set_config('pgraft.health_summary', 'on', true), '')::json END"
 
 /* A row for each cause, or one with a null status. */
 #define CAUSES \
