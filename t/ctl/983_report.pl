@@ -12,6 +12,7 @@ use warnings FATAL => 'all';
 use PgraftCtl;
 use PgraftReport qw(report);
 use PgraftSystem qw(free_port);
+use POSIX qw(mkfifo);
 use PostgreSQL::Test::Utils;
 use Test::More;
 use Time::HiRes qw(time);
@@ -139,10 +140,12 @@ sub complete_report
 
 	# a flood of errors in sessions pushes out only its like
 	$cluster->try_query(1, "SELECT pgraft_kv_get('hush_key', 'hush_argument')") for 1 .. 70;
-	my $messages = $cluster->query(1, 'SHOW pgraft.recent_messages');
+	my $messages = $cluster->query(1, q{SELECT set_config('pgraft.recent_messages', 'on', true)});
 
 	is(scalar(() = $messages =~ /client backend/g), 64, 'the messages of sessions are bounded');
 	like($messages, qr/created cluster/, 'the other messages remain');
+	is($cluster->query(1, "SHOW pgraft.$_"), '', "pgraft.$_ is computed only on request, and so not for pg_settings")
+	  for qw(recent_messages health_summary);
 	return;
 }
 
@@ -162,7 +165,7 @@ sub few_rights
 	$files = clean_report('a role without rights', '-d', "host=127.0.0.1 port=$port{1} user=nobody password=hush_password");
 	like($files->{'index.txt'}, qr/^member 1, data members, consensus members, .*: permission denied.*pgraft_monitor/m, 'a role without rights is told what it needs');
 	like($files->{'index.txt'}, qr/^member 1, log messages: the role is not/m, 'it gets no messages');
-	is($cluster->query(1, "SET ROLE nobody; SELECT current_setting('pgraft.recent_messages') = '' AND count(*) > 0 FROM pg_settings"), 't',
+	is($cluster->query(1, "SET ROLE nobody; SELECT set_config('pgraft.recent_messages', 'on', true) = '' AND count(*) > 0 FROM pg_settings"), 't',
 		'such a role can still read pg_settings');
 	return;
 }
@@ -211,6 +214,21 @@ sub silent_member
 	return;
 }
 
+# Writes a report on a member while a read from one of its state files hangs.
+sub hung_file
+{
+	my ($id, $name, $lack) = @_;
+	my $path = "$data{$id}.pgraft/$name";
+
+	rename($path, "$path.aside") and mkfifo($path, oct(600)) or die "could not replace \"$path\": $!\n";
+	my $files = clean_report("a read from \"$name\" hangs", '-D', $data{$id});
+
+	rename("$path.aside", $path) or die "could not restore \"$path\": $!\n";
+	like($files->{'index.txt'}, $lack, 'the index says so');
+	like($files->{'1-node1/status.txt'}, qr/own_role/, 'the report has the answers of the running server');
+	return;
+}
+
 sub stopped_servers
 {
 	$cluster->stop(2);
@@ -219,6 +237,9 @@ sub stopped_servers
 	like($files->{'index.txt'}, qr/^node2 \(member 2\), all answers: its server is not running/m, 'the index names the stopped server');
 	like($files->{'1-node1/status.txt'}, qr/own_role/, "the other member is found, and asked with the stopped member's login");
 	like($files->{'2-node2/messages.log'}, qr/joined cluster/, "the stopped server's messages come from its file");
+	hung_file(2, 'messages', qr/^The local member's files: a read from its consensus directory hangs/m);
+
+	hung_file(1, 'identity', qr/^The local member's hosts and files: a read from its consensus directory hangs/m);
 
 	$cluster->wait_until('the file has the demotion', sub { slurp_file("$data{1}.pgraft/messages") =~ /demotes/ });
 	$cluster->kill9(1);

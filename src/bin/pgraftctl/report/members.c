@@ -20,7 +20,8 @@
 #include "datadir/datadir.h"
 #include "report/report.h"
 
-static CtlSearch prepare_search(PGconn *first, const CtlOptions *options, const char *data_directory);
+static CtlSearch prepare_search(const CtlReport *report, PGconn *first, const CtlOptions *options,
+								const char *data_directory);
 static char *typed_login(const CtlOptions *options);
 static const char *identify(CtlSearch *search, CtlCandidate *candidate, PGconn *connection);
 static void learn_members(CtlReport *report, CtlSearch *search, PGconn *connection);
@@ -58,7 +59,7 @@ ctl_reach_members(CtlReport *report, const CtlOptions *options, const char *data
 	const char *conninfo = "";
 	PGconn	   *first = !options->connects_locally || options->host != NULL ?
 		ctl_connect_to_any_host(options, &conninfo) : NULL;
-	CtlSearch	search = prepare_search(first, options, data_directory);
+	CtlSearch	search = prepare_search(report, first, options, data_directory);
 	CtlCandidate own = {0};
 
 	if (first != NULL && identify(&search, &own, first) != NULL)
@@ -88,7 +89,7 @@ ctl_reach_members(CtlReport *report, const CtlOptions *options, const char *data
 
 /* Returns a search with the user's logins, and with the login and the recorded hosts of a local member. */
 static CtlSearch
-prepare_search(PGconn *first, const CtlOptions *options, const char *data_directory)
+prepare_search(const CtlReport *report, PGconn *first, const CtlOptions *options, const char *data_directory)
 {
 	CtlSearch	search = {0};
 
@@ -96,7 +97,8 @@ prepare_search(PGconn *first, const CtlOptions *options, const char *data_direct
 		search = ctl_search_from(first);
 	else if (data_directory != NULL)
 	{
-		search = ctl_search_as_member(data_directory, CTL_NEEDS_SESSION, 0);
+		if (!report->has_hung_disk)
+			search = ctl_search_as_member(data_directory, CTL_NEEDS_SESSION, 0);
 		search.logins[0] = typed_login(options);
 		search.cluster_name = ctl_peek_setting(data_directory, "pgraft.cluster_id");
 		ctl_add_local_logins(&search, NULL, data_directory);

@@ -24,7 +24,10 @@
 #include "server/server.h"
 
 static int	run(CtlOptions *options);
-static void collect_local_files(CtlReport *report, const char *data_directory, bool has_settings);
+static void probe_disk(CtlReport *report, int (*reader) (void *), char *directory, const char *contents);
+static int	read_hosts(void *directory);
+static int	read_files(void *directory);
+static void collect_local_files(CtlReport *report, const char *data_directory, char *directory, bool has_settings);
 static void record_absence(CtlReport *report, const CtlReportMember *member);
 static void write_index(CtlReport *report, PQExpBuffer index, int n_answers);
 static char *utc_text(const char *format);
@@ -56,6 +59,7 @@ run(CtlOptions *options)
 	const char *path = options->n_arguments > 0 ? options->arguments[0] : psprintf("%s.tar", report.name);
 	const char *local = options->connects_locally ? options->data_directory : NULL;
 	bool		has_settings = local != NULL && ctl_peek_setting(local, "port") != NULL;
+	char	   *directory = local == NULL ? NULL : has_settings ? ctl_consensus_directory(local) : pgraft_own_path(local, "pgraft");
 	PQExpBuffer index = ctl_report_file(&report, "index.txt");
 	FILE	   *out = ctl_is_stream(path) ? stderr : stdout;
 	int			n_answers = 0;
@@ -64,12 +68,14 @@ run(CtlOptions *options)
 		return CTL_FAILED;
 	if (local != NULL && ctl_server_is_running(local))
 		ctl_use_local_server(options);
+	if (local != NULL)
+		probe_disk(&report, read_hosts, directory, "hosts and files");
 
 	/* this makes the sessions use UTF-8 in any locale */
 	options->format = CTL_JSON;
 	ctl_reach_members(&report, options, has_settings ? local : NULL);
-	if (local != NULL)
-		collect_local_files(&report, local, has_settings);
+	if (local != NULL && !report.has_hung_disk)
+		collect_local_files(&report, local, directory, has_settings);
 	for (const CtlReportMember *member = report.members; member < CTL_END_OF_MEMBERS(&report); member++)
 	{
 		n_answers += member->connection != NULL;
@@ -94,11 +100,48 @@ run(CtlOptions *options)
 	return CTL_OK;
 }
 
+/*
+ * Lets a child read from the consensus directory, and records if that hangs.  The kernel then has cached
+ * what this process is about to read.
+ */
+static void
+probe_disk(CtlReport *report, int (*reader) (void *), char *directory, const char *contents)
+{
+	CtlChild	child = {.output = CTL_OUTPUT_ANSWER, .seconds = CTL_ANSWER_SECONDS, .program = "read of the consensus directory"};
+
+	ctl_spawn_function(&child, reader, directory);
+	(void) ctl_wait_for_child(&child);
+	report->has_hung_disk = child.timed_out;
+	if (child.timed_out)
+		appendPQExpBuffer(report->lacks, "The local member's %s: a read from its consensus directory hangs.\n", contents);
+}
+
+/* Reads what the search for the other members needs. */
+static int
+read_hosts(void *directory)
+{
+	CtlIdentity identity;
+	CtlFileError error;
+
+	(void) ctl_recorded_hosts(directory);
+	(void) ctl_read_identity_in(directory, &identity, &error);
+	return 0;
+}
+
+/* Reads the rest of what collect_local_files() needs. */
+static int
+read_files(void *directory)
+{
+	for (int file = 0; file < PGRAFT_MEMBER_FILES; file++)
+		(void) pgraft_member_file_exists(directory, file);
+	(void) pgraft_read_message_file(directory, pg_malloc(PGRAFT_MESSAGE_SLOTS * sizeof(PgraftMessage)));
+	return 0;
+}
+
 /* Adds what the files of the local member say, unless its server has answered. */
 static void
-collect_local_files(CtlReport *report, const char *data_directory, bool has_settings)
+collect_local_files(CtlReport *report, const char *data_directory, char *directory, bool has_settings)
 {
-	const char *directory = has_settings ? ctl_consensus_directory(data_directory) : pgraft_own_path(data_directory, "pgraft");
 	PgraftMessage *slots = pg_malloc0(PGRAFT_MESSAGE_SLOTS * sizeof(PgraftMessage));
 	CtlIdentity identity = {0};
 	CtlFileError error;
@@ -117,6 +160,9 @@ collect_local_files(CtlReport *report, const char *data_directory, bool has_sett
 	member->is_local = true;
 	if (!ctl_server_is_running(data_directory))
 		member->absence = "its server is not running";
+	probe_disk(report, read_files, directory, "files");
+	if (report->has_hung_disk)
+		return;
 	text = ctl_member_report_file(report, member, "files.txt");
 	appendPQExpBuffer(text, "PostgreSQL %d\nState files in the consensus directory:\n",
 					  ctl_number_of(ctl_read_or_empty(psprintf("%s/PG_VERSION", data_directory))));

@@ -32,6 +32,8 @@ typedef struct CtlReport
 	CtlReportMember members[CTL_MAX_ENDPOINTS]; /* ordered by id */
 	int			n_members;
 	int			n_unused_hosts; /* given or recorded, but no member answers */
+	bool		has_hung_disk;	/* the local consensus directory must not be
+								 * read */
 	CtlList		files;			/* each name, and a buffer with its text */
 	PQExpBuffer lacks;			/* a line for each missing part */
 } CtlReport;
