@@ -58,6 +58,11 @@ extern void pgraft_define_recent_messages(void);
 /* Loads the messages of the last run, and begins to keep new ones.  The postmaster calls this once. */
 extern void pgraft_keep_messages(void);
 
+#ifndef FRONTEND
+/* Stores a message if this library has raised it.  A hook that withholds one from the log calls this first. */
+extern void pgraft_keep_message(const ErrorData *error);
+#endif
+
 /* Unmaps the messages in a process that is not trusted. */
 extern void pgraft_detach_messages(void);
 

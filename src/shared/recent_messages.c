@@ -38,7 +38,7 @@ typedef struct Ring
 
 static int	find_library(struct dl_phdr_info *object, size_t size, void *arg);
 static void continue_sections(void);
-static void keep_message(ErrorData *error);
+static void keep_and_pass_on(ErrorData *error);
 static bool is_constant_of_ours(const char *text);
 static bool is_own_process(void);
 static void describe(PgraftMessage *message, const ErrorData *error, bool is_own);
@@ -84,7 +84,7 @@ pgraft_keep_messages(void)
 	continue_sections();
 	(void) dl_iterate_phdr(find_library, NULL);
 	previous_log_hook = emit_log_hook;
-	emit_log_hook = keep_message;
+	emit_log_hook = keep_and_pass_on;
 }
 
 void
@@ -152,9 +152,16 @@ continue_sections(void)
 	pg_atomic_init_u64(&ring->changes, 1);
 }
 
-/* Stores a message that code of this library has raised. */
 static void
-keep_message(ErrorData *error)
+keep_and_pass_on(ErrorData *error)
+{
+	pgraft_keep_message(error);
+	if (previous_log_hook != NULL)
+		previous_log_hook(error);
+}
+
+void
+pgraft_keep_message(const ErrorData *error)
 {
 	if (ring != NULL && error->output_to_server && (error->elevel == LOG || error->elevel >= WARNING) &&
 		is_constant_of_ours(error->filename) && is_constant_of_ours(error->message_id))
@@ -172,8 +179,6 @@ keep_message(ErrorData *error)
 		ring->slots[sections[section] + position % (sections[section + 1] - sections[section])] = message;
 		(void) pg_atomic_fetch_add_u64(&ring->changes, 1);
 	}
-	if (previous_log_hook != NULL)
-		previous_log_hook(error);
 }
 
 static bool

@@ -27,6 +27,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "pgraft/messages.h"
 #include "pgraft/thread.h"
 
 #include "internal.h"
@@ -151,6 +152,7 @@ drop_if_blocked(ErrorData *error)
 {
 	if (pg_atomic_read_u64(&blocked_since) != 0 || observe())
 	{
+		pgraft_keep_message(error);
 		error->output_to_server = false;
 		dropped++;
 	}

@@ -51,6 +51,8 @@ my $next = $cluster->wait_primary(not => 3);
 is($cluster->query($next, 'SELECT cause FROM pgraft_history WHERE epoch = 3'), 'log_blocked', 'a primary whose log is blocked is replaced');
 $cluster->thaw(3);
 $talker->end;
+$cluster->eventually_is(3, q{SELECT set_config('pgraft.recent_messages', 'on', true) ~ 'epoch 3, sealing'}, 't',
+	'the messages for a report include those that the blocked log has lost');
 done_testing();
 
 sub preload
