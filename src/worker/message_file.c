@@ -31,6 +31,7 @@ static void save_at_exit(int code, Datum arg);
 static PgraftLazyFile file = {.name = PGRAFT_FILE_MESSAGES, .skips_flush = true, .fd = -1};
 static uint64 saved_changes = 0;	/* 0 = the file is new */
 static raft_time checked_at = 0;
+static raft_time written_at = 0;
 
 /* The file stays open after the log is closed, because the messages then say why. */
 void
@@ -57,7 +58,7 @@ pgraft_message_file_step(const PgraftNode *node)
 	save();
 }
 
-/* Begins a write if the last one has ended, and there are new messages. */
+/* Begins a write if the last one has ended, and has failed or lacks new messages. */
 static void
 save(void)
 {
@@ -65,22 +66,25 @@ save(void)
 	const PgraftMessage *slots = pgraft_recent_messages(&changes);
 	size_t		n = PGRAFT_MESSAGE_SLOTS;
 
-	if (file.fd < 0 || !pgraft_lazy_file_finish(&file, 0) || changes == saved_changes)
+	if (file.fd < 0 || !pgraft_lazy_file_finish(&file, 0) || (changes == saved_changes && file.error == 0))
 		return;
 	while (n > 0 && slots[n - 1].number == 0)
 		n--;
+	written_at = pgraft_monotonic_ms();
 	file.contents = (const unsigned char *) slots;
 	if (pgraft_lazy_file_write(&file, n * sizeof(PgraftMessage)))
 		saved_changes = changes;
 }
 
-/* Writes the last messages, unless an earlier write is still under way: the disk probably hangs then. */
+/* Writes the last messages, unless an earlier write takes too long: the disk probably hangs then. */
 static void
 save_at_exit(int code, Datum arg)
 {
+	bool		is_overdue = pgraft_monotonic_ms() - written_at >= PGRAFT_LAZY_FILE_SECONDS * 1000;
+
 	(void) code;
 	(void) arg;
-	if (!pgraft_lazy_file_finish(&file, 0))
+	if (!pgraft_lazy_file_finish(&file, is_overdue ? 0 : PGRAFT_LAZY_FILE_SECONDS))
 		return;
 	save();
 	(void) pgraft_lazy_file_finish(&file, PGRAFT_LAZY_FILE_SECONDS);

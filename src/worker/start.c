@@ -28,6 +28,7 @@
 #include "internal.h"
 
 static void resume_membership(PgraftNode *node, const PgraftError *moved);
+static void refuse_state(PgraftNode *node, const PgraftError *error);
 static void found_cluster(PgraftNode *node);
 static bool check_identity(PgraftNode *node, const PgraftIdentity *identity,
 						   PgraftError *error);
@@ -74,7 +75,7 @@ pgraft_node_begin(PgraftNode *node)
 	}
 	if (code != PGRAFT_OK && code != PGRAFT_ERR_CLONE)
 	{
-		pgraft_node_fail(node, &error, "its state cannot be used");
+		refuse_state(node, &error);
 		return;
 	}
 	node->identity = identity;
@@ -116,7 +117,16 @@ resume_membership(PgraftNode *node, const PgraftError *moved)
 		pgraft_node_open_later(node, &error);
 	}
 	else
-		pgraft_node_fail(node, &error, "its state cannot be used");
+		refuse_state(node, &error);
+}
+
+/* Fails, and keeps the messages that say why, unless the directory may be another server's. */
+static void
+refuse_state(PgraftNode *node, const PgraftError *error)
+{
+	if (error->code != PGRAFT_ERR_IN_USE && error->code != PGRAFT_ERR_MISMATCH && error->code != PGRAFT_ERR_CLONE)
+		pgraft_message_file_open();
+	pgraft_node_fail(node, error, "its state cannot be used");
 }
 
 /* As pgraft_init() would, but without anybody who could call it again. */
