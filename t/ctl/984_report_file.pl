@@ -2,6 +2,7 @@
 
 # The archive of "pgraftctl report" is private, replaces no file, and is never left incomplete.
 # The command also works in mode consensus, and with the SQL objects of release 1.6.
+# Faults of a member neither stop it nor make it show the wrong answers.
 
 use strict;
 use warnings FATAL => 'all';
@@ -14,7 +15,7 @@ use PgraftSystem qw(exit_code free_port);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my $cluster = PgraftCluster->new(small => 1, nodes => 2);
+my $cluster = PgraftCluster->new(small => 1, nodes => 2, disk_faults => 1);
 $cluster->start;
 $cluster->form;
 $cluster->query(2, q{DROP EXTENSION pgraft; CREATE EXTENSION pgraft VERSION '1.6'});
@@ -49,6 +50,11 @@ is_deeply([ glob("$place/*") ], [], 'none of these has left a file');
 
 is(in_shell('exec pgraftctl report "$@" - >piped.tar'), 0, 'a report to standard output succeeds');
 like(unpack_report("$place/piped.tar")->{'index.txt'}, qr/1 of 2 known members/, 'it is the archive');
+
+through_pooler();
+failed_write();
+lost_session();
+damaged_log();
 done_testing();
 
 sub hosts
@@ -81,5 +87,70 @@ sub interrupt
 	$run->finish;
 	isnt($run->full_result, 0, 'Ctrl-C ends the command');
 	$cluster->thaw(2);
+	return;
+}
+
+sub through_pooler
+{
+	my ($program) = grep { -x } map { "$_/pgbouncer" } split(/:/, $ENV{PATH}), '/usr/sbin';
+	my ($sockets, $port, $user) = (PostgreSQL::Test::Utils::tempdir_short(), free_port(), scalar getpwuid($>));
+
+  SKIP:
+	{
+		skip('PgBouncer is not installed', 1) if !$program;
+		append_to_file("$sockets/ini", "[databases]\npostgres = host=$first[1] port=$first[3] user=$user\n[pgbouncer]\n"
+			  . "unix_socket_dir = $sockets\nlisten_port = $port\nauth_type = any\npool_mode = transaction\n");
+		my $pooler = IPC::Run::start([ $program, "$sockets/ini" ], '<', \'', '>&', "$sockets/log");
+
+		$cluster->wait_until('PgBouncer listens', sub { -S "$sockets/.s.PGSQL.$port" });
+		like(report('a pooler', '-h', $sockets, '-p', $port, '-d', 'postgres')->{'index.txt'},
+			qr/^node1 \(member 1\), a direct connection: it was reached only through a pooler/m, 'the index warns of a pooler');
+		$pooler->kill_kill;
+	}
+	return;
+}
+
+sub failed_write
+{
+	$cluster->disk(2, no_space => 1);
+	$cluster->try_query(2, q{SELECT pgraft_kv_get('key', 'invalid')});
+	$cluster->eventually_logs(2, qr/could not write file "messages"/, 'a write of the messages fails');
+	my $refused = $cluster->disk_count(2, 'refused');
+
+	$cluster->wait_ok('it is repeated', sub { $cluster->disk_count(2, 'refused') > $refused + 1 });
+	$cluster->disk(2, no_space => 0);
+	$cluster->wait_ok('the file catches up', sub { slurp_file($cluster->node(2)->data_dir . '.pgraft/messages') =~ /could not write file/ });
+	return;
+}
+
+# Stops member 1 while it is being asked.  A new session then goes to the second host.
+sub lost_session
+{
+	my $locker = $cluster->session(1);
+
+	$locker->say('BEGIN; LOCK pg_stat_pgraft_network');
+	$locker->heard(qr/^LOCK TABLE$/m, $cluster->{wait_seconds}) or die "could not lock the view\n";
+	my $run = IPC::Run::start([ 'pgraftctl', 'report', hosts(1, 2), "$place/lost.tar" ], '<', \'', '>&', \my $said);
+
+	$cluster->wait_until('the command waits', sub { $cluster->ask(1, 'SELECT 1 FROM pg_locks WHERE NOT granted') });
+	$cluster->stop(1);
+	$run->finish;
+	$locker->end;
+	like(unpack_report("$place/lost.tar")->{'index.txt'}, qr/^node1 \(member 1\), network, storage, .*checks: the server has stopped answering/m,
+		'no other member answers in place of one that has stopped');
+	return;
+}
+
+sub damaged_log
+{
+	my $data = $cluster->node(1)->data_dir;
+
+	open(my $segment, '+<:raw', (glob("$data.pgraft/log-*"))[0]) or die "could not open the log: $!\n";
+	syswrite($segment, 'damage');
+	close($segment);
+	$cluster->start(1);
+	$cluster->eventually_logs(1, qr/its state cannot be used/, 'a member finds its log damaged');
+	$cluster->stop(1);
+	like(join('', values %{ report('a damaged log', '-D', $data) }), qr/is damaged at offset 0/, 'the message about it outlasts the server');
 	return;
 }

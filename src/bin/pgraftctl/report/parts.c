@@ -15,6 +15,8 @@
  */
 #include "pgraftctl.h"
 
+#include <sys/socket.h>
+
 #include "pgraft/messages.h"
 
 #include "cli/cli.h"
@@ -141,6 +143,7 @@ static const Part parts[] = {
 
 static PGresult *read_rows(CtlReport *report, const CtlReportMember *member, const char *title,
 						   const char *sql, const char *parameter);
+static void reconnect(const CtlReport *report, const CtlReportMember *member);
 static void record_lack(CtlReport *report, const CtlReportMember *member, const char *title,
 						const char *cause);
 static const char *explain_failure(PGconn *connection, const PGresult *error);
@@ -183,6 +186,9 @@ ctl_collect_parts(CtlReport *report, const CtlReportMember *member)
 	if (ctl_value(ctl_try_query(member->connection, "SELECT 1 WHERE NOT pg_has_role('pg_read_all_settings', 'USAGE')",
 								0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		record_lack(report, member, "some settings", "the role is not a member of pg_read_all_settings");
+	if (ctl_is_pooled(member->connection, CTL_ANSWER_SECONDS) && PQstatus(member->connection) == CONNECTION_OK &&
+		!ctl_is_silent(member->connection))
+		record_lack(report, member, "a direct connection", "it was reached only through a pooler, so its files may have another member's answers");
 }
 
 /* The members' values are compared after they were replaced, so no secret is sent to a server. */
@@ -198,7 +204,7 @@ ctl_collect_differences(CtlReport *report)
 	int			n = 0;
 
 	for (const CtlReportMember *member = report->members; member < CTL_END_OF_MEMBERS(report); member++)
-		if (member->connection != NULL && !member->is_witness && !ctl_is_silent(member->connection))
+		if (PQstatus(member->connection) == CONNECTION_OK && !member->is_witness && !ctl_is_silent(member->connection))
 		{
 			compared[n++] = (CtlMember) {.id = psprintf("%d", member->id), .connection = member->connection, .answers = true};
 			with_files &= is_superuser(member->connection);
@@ -243,10 +249,7 @@ read_rows(CtlReport *report, const CtlReportMember *member, const char *title, c
 	/* a change of the server's role ends its sessions */
 	if (was_open && PQstatus(connection) != CONNECTION_OK)
 	{
-		CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(CTL_PROBE_SECONDS), CTL_SLOW_POLL_MS);
-
-		while (PQstatus(connection) != CONNECTION_OK && ctl_keep_waiting(&wait))
-			ctl_reset(connection);
+		reconnect(report, member);
 		PQclear(rows);
 		rows = ctl_try_query(connection, sql, parameter != NULL, &parameter, CTL_SLOW_SECONDS);
 	}
@@ -255,6 +258,27 @@ read_rows(CtlReport *report, const CtlReportMember *member, const char *title, c
 	record_lack(report, member, title, explain_failure(connection, rows));
 	PQclear(rows);
 	return NULL;
+}
+
+/*
+ * Opens a new session with the member, or leaves its connection broken.  A list of hosts or a load balancer
+ * can lead to another server this time.
+ */
+static void
+reconnect(const CtlReport *report, const CtlReportMember *member)
+{
+	const char *identity[] = {psprintf("%d", member->id), report->cluster};
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(CTL_PROBE_SECONDS), CTL_SLOW_POLL_MS);
+
+	while (ctl_keep_waiting(&wait))
+	{
+		ctl_reset(member->connection);
+		if (ctl_value(ctl_try_query(member->connection, "SELECT 1 WHERE current_setting('pgraft.node_id') = $1"
+									" AND current_setting('pgraft.cluster_id') = $2", 2, identity, CTL_ANSWER_SECONDS)) != NULL)
+			return;
+	}
+	if (PQsocket(member->connection) >= 0)
+		(void) shutdown(PQsocket(member->connection), SHUT_RDWR);
 }
 
 /* Records a missing part.  It joins the last line if that has the same member and cause. */
