@@ -25,6 +25,7 @@ like($cluster->said(3), qr/Restoring a backup/, 'the first join of "run" uses th
 append_to_file("$data{3}/own.txt", 'mine');
 $cluster->query(1, 'INSERT INTO t VALUES (1)');
 succeeds([ 'reinit', '-D', $data{1}, 3, '--yes' ], qr/Done/, 'reinit');
+$cluster->eventually_is(1, q{SELECT DISTINCT claimed_command FROM pgraft_changes WHERE action = 'reinit'}, 'pgraftctl reinit', 'reinit is recorded');
 like($cluster->said(3), qr/has old files/, 'reinit uses the delta restore of the supervisor');
 is(slurp_file("$data{3}/own.txt"), 'mine', 'the member keeps its own files');
 has_sum(3, 1, 'the member has what was written after the backup');

@@ -22,6 +22,7 @@ $cluster->query(1, slot_sql($cluster, 1, "'capture', 'pgoutput'"));
 eventually(sub { $cluster->ask(2, 'SHOW pgraft.ready_slots') }, 'capture', 'the standby has a copy of the slot');
 my ($status, $said, $error) = pgraftctl('leave', '--yes', '-D', $data{2});
 is($status, 0, 'leave') or diag($error);
+$cluster->eventually_is(1, q{SELECT DISTINCT claimed_command FROM pgraft_changes WHERE action = 'remove_member'}, 'pgraftctl leave', 'leave is recorded');
 is(join(' ', glob("$data{2}/pg_replslot/*/state")), '', 'the server that has left has no slot');
 is($cluster->query(1, 'SHOW pgraft.ready_slots'), 'capture', 'the primary keeps its slot');
 system_or_bail('pg_ctl', 'start', '-s', '-D', $data{2}, '-l', "$data{2}.log");

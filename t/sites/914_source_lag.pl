@@ -130,6 +130,7 @@ sub restored
 	append("$data/standby.signal", '');
 	$source->restart;
 	succeeds([ 'promote', '--allow-data-loss', '--yes', '-D', $data{1} ], qr/is the primary/, "promote although the source has more of its own WAL");
+	$cluster->eventually_is(1, q{SELECT DISTINCT claimed_command FROM pgraft_changes WHERE action = 'promote'}, 'pgraftctl promote', 'promote is recorded');
 	all_have('abcde', 'the promoted cluster has the rows that the source lost', 1);
 	return;
 }

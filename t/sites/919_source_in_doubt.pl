@@ -81,6 +81,7 @@ like(follow([$first]), qr/add --allow-data-loss/, 'demote names the option for a
 findings_are(2, 'source_forked', 'source_forked', 'health reports the older timeline');
 is($cluster->query(1, 'SELECT max(epoch) FROM pgraft_history'), 2, 'without the option, only the hosts change');
 like(follow([$first], '--allow-data-loss'), qr/returns to timeline 1, and discards/, 'demote says what the way back discards');
+$cluster->eventually_is(1, q{SELECT DISTINCT claimed_command FROM pgraft_changes WHERE action = 'demote'}, 'pgraftctl demote', 'demote is recorded');
 all_have('abcde', 'the cluster has returned to the right primary');
 $first->safe_psql('postgres', "INSERT INTO t VALUES ('f')");
 all_have('abcdef', 'the cluster streams again');

@@ -117,6 +117,8 @@ sub upgrade
 	$data{1} = "$directory/new";
 	ok($client->finish, 'the client of the proxy sees no error') or diag($output);
 	is($cluster->query(1, 'SELECT sum(n) FROM "Orders"'), 6, 'both transactions of that client have committed');
+	is($cluster->query(1, q{SELECT action FROM pgraft_changes WHERE claimed_command = 'pgraftctl upgrade' ORDER BY number}), "pause\nresume",
+		'the steps of the upgrade are recorded');
 	eventually(\&pooler_commands, 'RESUME' . ' PAUSE RESUME' x 3, 'the old server pauses the pooler, and the new one resumes it');
 	refused([ 'upgrade', '--undo', '-D', $old ], 1, qr/is finished, and cannot be undone/, 'upgrade --undo after a finished upgrade');
 	return;
