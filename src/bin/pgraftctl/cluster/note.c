@@ -74,16 +74,16 @@ ctl_with_note(PGconn *connection, const char *sql)
 					sql, strstr(sql, " WHERE ") != NULL ? "AND" : "WHERE", hex);
 }
 
-/* Warns once if the server cannot record a reason.  A newer one in an old cluster says so itself. */
+/* Warns if the first server cannot record a reason.  A newer one in an old cluster says so itself. */
 static void
 warn_of_old_server(PGconn *connection)
 {
-	static bool has_warned = false;
+	static bool has_asked = false;
 
-	if (ctl_given_reason[0] == '\0' || has_warned)
+	if (ctl_given_reason[0] == '\0' || has_asked)
 		return;
-	has_warned = ctl_value(ctl_try_query(connection, "SELECT 1 WHERE " LACKS_NOTE, 0, NULL, CTL_COMMAND_SECONDS)) != NULL;
-	if (has_warned)
+	has_asked = true;
+	if (ctl_value(ctl_try_query(connection, "SELECT 1 WHERE " LACKS_NOTE, 0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 	{
 		pg_log_warning("the reason is not recorded");
 		pg_log_warning_detail("Changes are recorded once all members run pgraft 1.7 or later.");
