@@ -230,6 +230,7 @@ request_directly(PGconn *connection, const char *member)
 
 	if (PQntuples(address) == 1)
 		(void) ctl_query_member(ctl_login_of(connection), PQgetvalue(address, 0, 0),
-								PQgetvalue(address, 0, 1), psprintf("SELECT pgraft_take_over(%s)", member));
+								PQgetvalue(address, 0, 1),
+								ctl_with_note(connection, psprintf("SELECT pgraft_take_over(%s)", member)));
 	PQclear(address);
 }
