@@ -54,7 +54,7 @@ typedef struct SharedTrail
 static Awaited awaited_after(const PgraftHaCommand *command);
 static bool advance(unsigned char *entry, const PgraftHaDocument *document, const PgraftHaCommand *command,
 					bool began_epoch);
-static uint64 find_takeover(const PgraftHaDocument *document, uint64 after);
+static uint64 find_takeover(const PgraftHaDocument *document, uint64 after, uint32 member);
 static bool is_known(const PgraftAuditRecord *record, uint64 began_epoch);
 static unsigned char *append(const PgraftCommand *command);
 static unsigned char *next_entry(unsigned char *bytes, unsigned char *entry);
@@ -112,7 +112,7 @@ pgraft_audit_add(const PgraftHaDocument *document, const PgraftCommand *command,
 	/* a record with an entry of its own can come late, and more than once */
 	if (command->kind == PGRAFT_COMMAND_AUDIT && record.epoch != 0)
 		epoch = Min(epoch, record.epoch);
-	if (record.is_takeover && (began_epoch = find_takeover(document, epoch)) == 0)
+	if (record.is_takeover && (began_epoch = find_takeover(document, epoch, record.member)) == 0)
 		return;
 	if (is_known(&record, began_epoch))
 		return;
@@ -169,13 +169,22 @@ advance(unsigned char *entry, const PgraftHaDocument *document, const PgraftHaCo
 	return true;
 }
 
-/* Returns the first later epoch that a takeover has begun, or 0. */
+/* Returns the first later epoch that a takeover by this member has begun, or 0. */
 static uint64
-find_takeover(const PgraftHaDocument *document, uint64 after)
+find_takeover(const PgraftHaDocument *document, uint64 after, uint32 member)
 {
 	for (int i = 0; i < document->n_history; i++)
-		if (document->history[i].epoch > after && document->history[i].kind == PGRAFT_EPOCH_TAKEOVER)
-			return document->history[i].epoch;
+	{
+		const PgraftHaEpoch *entry = &document->history[i];
+		uint32		taker = entry->new_primary;
+
+		if (taker == 0 && entry->epoch == document->epoch)
+			taker = document->force_target;
+
+		/* an epoch that has ended before its choice names nobody */
+		if (entry->epoch > after && entry->kind == PGRAFT_EPOCH_TAKEOVER && (taker == member || taker == 0))
+			return entry->epoch;
+	}
 	return 0;
 }
 
