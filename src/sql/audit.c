@@ -36,6 +36,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_change_list);
 #define FLAGS (GUC_NOT_IN_SAMPLE | GUC_DISALLOW_IN_FILE | GUC_NO_SHOW_ALL)
 #define HEX_DIGITS "0123456789abcdef"
 
+static size_t keep_if_own(char *value, GucSource source);
 static bool check_reason(char **value, void **extra, GucSource source);
 static bool check_note(char **value, void **extra, GucSource source);
 static void describe_session(PgraftAuditRecord *client);
@@ -66,14 +67,25 @@ pgraft_define_audit_settings(void)
 							   check_note, NULL, NULL);
 }
 
+/*
+ * Empties a value that the session has not given itself, and returns the length.  Otherwise the owner of a
+ * database could put words into the records of others, with ALTER DATABASE SET.
+ */
+static size_t
+keep_if_own(char *value, GucSource source)
+{
+	if (source < PGC_S_CLIENT)
+		value[0] = '\0';
+	return strlen(value);
+}
+
 /* The messages replace PostgreSQL's, which would repeat the value with its control characters. */
 static bool
 check_reason(char **value, void **extra, GucSource source)
 {
-	size_t		length = strlen(*value);
+	size_t		length = keep_if_own(*value, source);
 
 	(void) extra;
-	(void) source;
 	if (length <= PGRAFT_AUDIT_REASON_MAX && strlen(to_utf8(*value)) <= PGRAFT_AUDIT_REASON_MAX)
 		return true;
 	GUC_check_errcode(ERRCODE_PROGRAM_LIMIT_EXCEEDED);
@@ -85,10 +97,9 @@ check_reason(char **value, void **extra, GucSource source)
 static bool
 check_note(char **value, void **extra, GucSource source)
 {
-	size_t		length = strlen(*value);
+	size_t		length = keep_if_own(*value, source);
 
 	(void) extra;
-	(void) source;
 	if (length % 2 == 0 && length <= 2 * PGRAFT_AUDIT_RECORD_MAX && strspn(*value, HEX_DIGITS) == length)
 		return true;
 	GUC_check_errmsg("\"pgraft.client_note\" is only for pgraftctl");
@@ -139,9 +150,10 @@ describe_session(PgraftAuditRecord *client)
 	client->texts[PGRAFT_AUDIT_ROLE] = role != NULL ? to_utf8(role) : NULL;
 	client->texts[PGRAFT_AUDIT_INTERFACE] = strcmp(GetConfigOption("pgraft.proxy_pool_mode", false, false), "none") != 0 ? "proxy" : "sql";
 	client->texts[PGRAFT_AUDIT_ADDRESS] = client_address();
-	client->texts[PGRAFT_AUDIT_REASON] = to_utf8(reason);
 	(void) hex_decode(note, strlen(note), decoded);
 	pgraft_audit_read_note(client, decoded);
+	if (reason[0] != '\0' || client->texts[PGRAFT_AUDIT_REASON] == NULL)
+		client->texts[PGRAFT_AUDIT_REASON] = to_utf8(reason);
 }
 
 /* Returns the client's address in digits, even with log_hostname.  A background worker has none. */
