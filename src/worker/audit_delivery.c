@@ -15,6 +15,8 @@
 #include "postgres.h"
 
 #include "pgraft/question.h"
+#include "pgraft/state_machine.h"
+#include "pgraft/version.h"
 
 #include "internal.h"
 
@@ -28,7 +30,7 @@ pgraft_deliver_records(PgraftNode *node)
 
 	if (node->raft == NULL ||
 		!pgraft_outbox_step(node, leader != 0 && node->state == PGRAFT_WORKER_RUNNING && !node->installing &&
-							pgraft_has_min_format_version()))
+							pgraft_state_format_version() >= PGRAFT_SINCE_AUDIT_TRAIL))
 		return;
 	while (pgraft_outbox_next(&position, &command))
 	{

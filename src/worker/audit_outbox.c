@@ -18,16 +18,19 @@
  */
 #include "postgres.h"
 
+#include "pgraft/audit.h"
 #include "pgraft/bytes.h"
 
 #include "internal.h"
 
-#define RESEND_MS 500
+#define RESEND_MS 500			/* at first; the pause doubles */
+#define RESEND_MAX_MS 60000
 #define OUTBOX_BYTES (64 * 1024)
 #define LENGTH_BYTES 4			/* before each record */
 #define DIGEST_BYTES 8			/* after the records, in the file */
 
 static void open_file(void);
+static void keep(const unsigned char *record, size_t length);
 static size_t size_at(size_t position);
 static bool has_same_record(size_t position, const unsigned char *record, size_t length);
 static void remove_at(size_t position);
@@ -36,6 +39,7 @@ static void begin_write(void);
 static unsigned char outbox[OUTBOX_BYTES];
 static size_t used = 0;
 static raft_time send_at = 0;
+static raft_time resend_ms = RESEND_MS;
 static bool is_open = false;
 static bool is_dirty = false;
 
@@ -52,18 +56,38 @@ open_file(void)
 	(void) pgraft_lazy_file_open(&file, data, sizeof(contents));
 	length = pgraft_get_u32(data);
 	is_open = true;
-	if (length <= OUTBOX_BYTES - used &&
+	if (length <= OUTBOX_BYTES &&
 		pgraft_get_u64(data + LENGTH_BYTES + length) == pgraft_digest_bytes(0, data + LENGTH_BYTES, length))
-	{
-		memcpy(outbox + used, data + LENGTH_BYTES, length);
-		used += length;
-	}
+		for (size_t at = LENGTH_BYTES; at < length; at += LENGTH_BYTES + pgraft_get_u32(data + at))
+			keep(data + at + LENGTH_BYTES, pgraft_get_u32(data + at));
 	pfree(data);
 }
 
 void
-pgraft_outbox_add(const unsigned char *record, size_t length)
+pgraft_outbox_add(const unsigned char *encoded, size_t length, bool is_certain)
 {
+	unsigned char marked[PGRAFT_AUDIT_RECORD_MAX];
+	PgraftAuditRecord record;
+	const char *details;
+
+	/* the trail itself checks whether a takeover has happened */
+	if (is_certain || !pgraft_audit_decode(&record, encoded, length) || record.is_takeover)
+	{
+		keep(encoded, length);
+		return;
+	}
+	details = record.texts[PGRAFT_AUDIT_DETAILS];
+	record.texts[PGRAFT_AUDIT_DETAILS] = psprintf("outcome unknown%s%s", details[0] != '\0' ? "; " : "", details);
+	keep(marked, pgraft_audit_encode(&record, marked));
+}
+
+/* Appends a record, unless the outbox has it. */
+static void
+keep(const unsigned char *record, size_t length)
+{
+	for (size_t position = 0; position < used; position += size_at(position))
+		if (has_same_record(position, record, length))
+			return;
 	if (used + LENGTH_BYTES + length > OUTBOX_BYTES)
 		ereport(LOG,
 				(errmsg("pgraft drops the oldest audit record that it could not deliver")));
@@ -74,6 +98,13 @@ pgraft_outbox_add(const unsigned char *record, size_t length)
 	used += LENGTH_BYTES + length;
 	is_dirty = true;
 	send_at = 0;
+	resend_ms = RESEND_MS;
+}
+
+void
+pgraft_outbox_forget(void)
+{
+	used = 0;
 }
 
 void
@@ -116,9 +147,17 @@ pgraft_outbox_step(const PgraftNode *node, bool can_send)
 		open_file();
 	if (is_dirty && pgraft_lazy_file_finish(&file, 0))
 		begin_write();
+	if (!can_send)
+	{
+		send_at = Min(send_at, node->now + RESEND_MS);
+		resend_ms = RESEND_MS;
+	}
 	if (used == 0 || node->now < send_at || !can_send)
 		return false;
-	send_at = node->now + RESEND_MS;
+
+	/* the leader commits each copy, even if this member cannot apply it */
+	send_at = node->now + resend_ms;
+	resend_ms = Min(2 * resend_ms, RESEND_MAX_MS);
 	return true;
 }
 

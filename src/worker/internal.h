@@ -248,8 +248,11 @@ extern void pgraft_lazy_file_close(PgraftLazyFile *file);
 
 /* ---- audit_outbox.c ---- */
 
-/* Keeps a copy of an encoded record until it is in the audit trail. */
-extern void pgraft_outbox_add(const unsigned char *record, size_t length);
+/* Keeps a copy of an encoded record until it is in the audit trail.  If uncertain, its details say so. */
+extern void pgraft_outbox_add(const unsigned char *encoded, size_t length, bool is_certain);
+
+/* Forgets all records of a closed outbox, so that they cannot reach another cluster. */
+extern void pgraft_outbox_forget(void);
 
 /* Forgets the record of a command that was applied. */
 extern void pgraft_outbox_applied(const PgraftCommand *command);

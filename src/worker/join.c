@@ -148,6 +148,7 @@ pgraft_node_retire(PgraftNode *node, PgraftError *error)
 		pgraft_error_hint(error, "Restart the server when the disk answers again.");
 		return false;
 	}
+	pgraft_outbox_forget();
 	memset(&node->identity, 0, sizeof(node->identity));
 	node->state = PGRAFT_WORKER_BLANK;
 	if (pgraft_storage_set_aside(&node->io, node->directory, aside, sizeof(aside),

@@ -35,6 +35,7 @@ typedef struct KeptAnswer
 } KeptAnswer;
 
 static void drop_operation(PgraftOperation *op);
+static void queue_record(const PgraftOperation *op, PgraftResult result);
 static void keep_answer(const PgraftOperation *op, PgraftResult result, const char *detail);
 
 static KeptAnswer kept_answers[KEPT_ANSWERS];
@@ -272,10 +273,8 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		 (op->kind == PGRAFT_REQUEST_PROPOSE && (op->again || op->phase == PGRAFT_PHASE_APPLYING))))
 		result = PGRAFT_RESULT_UNKNOWN;
 
-	/* a command has a separate record only if it is a large KV_CAS */
-	if (op->record != NULL && result == PGRAFT_RESULT_OK &&
-		(op->kind != PGRAFT_REQUEST_PROPOSE || (slot != NULL && slot->flag == PGRAFT_STORE_DONE)))
-		pgraft_outbox_add(op->record, op->record_length);
+	if (op->record != NULL)
+		queue_record(op, result);
 	if (op->orphan)
 	{
 		if (result == PGRAFT_RESULT_OK)
@@ -310,6 +309,24 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		pgraft_slot_answer(slot);
 	}
 	drop_operation(op);
+}
+
+/* Puts the audit record into the outbox if the operation has changed something, or may have. */
+static void
+queue_record(const PgraftOperation *op, PgraftResult result)
+{
+	const PgraftSlot *slot = pgraft_operation_slot(op);
+	bool		is_done;
+
+	/* a command has a separate record only if it is a large KV_CAS */
+	if (op->kind == PGRAFT_REQUEST_PROPOSE)
+		is_done = result == PGRAFT_RESULT_OK && slot != NULL && slot->flag == PGRAFT_STORE_DONE;
+	else if (op->kind == PGRAFT_REQUEST_TASK && op->argument2 == PGRAFT_TASK_TAKE_OVER)
+		is_done = result == PGRAFT_RESULT_OK && op->index != 0;
+	else
+		is_done = result == PGRAFT_RESULT_OK || op->phase == PGRAFT_PHASE_APPLYING;
+	if (is_done || (result == PGRAFT_RESULT_UNKNOWN && (op->phase != PGRAFT_PHASE_WAITING || op->again)))
+		pgraft_outbox_add(op->record, op->record_length, is_done);
 }
 
 /*
@@ -368,10 +385,10 @@ pgraft_operation_fail(PgraftNode *node, PgraftOperation *op, const char *detail)
 	PgraftSlot *slot = pgraft_operation_slot(op);
 	PgraftResult result;
 
-	if (slot == NULL)
+	if (pgraft_operation_is_remote(op))
 		result = PGRAFT_RESULT_NOT_LEADER;	/* its sender retries with the
 											 * next leader */
-	else if (pgraft_slot_proposed(slot))
+	else if (slot == NULL || pgraft_slot_proposed(slot) || pgraft_slot_abandoned(slot))
 		result = PGRAFT_RESULT_UNKNOWN;
 	else if (ShutdownRequestPending)
 		result = PGRAFT_RESULT_SHUTDOWN;

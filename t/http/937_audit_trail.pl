@@ -15,7 +15,8 @@ my $password_file = PostgreSQL::Test::Utils::tempdir() . '/http_password';
 append_to_file($password_file, "operator:planted\n");
 chmod(0600, $password_file);
 my $cluster = PgraftCluster->new(ha => 1, http => 1, small => 1,
-	conf => "pgraft.http_password_file = '$password_file'\npgraft.hold_level = on\n");
+	conf => "pgraft.http_password_file = '$password_file'\npgraft.hold_level = on\npgraft.max_store_size = 1MB\n");
+my $undelivered;
 my $ALL = 'SELECT * FROM pgraft_changes';
 
 $cluster->expect_failovers(switchover => 2, operator => 1, crash => 'any');
@@ -27,16 +28,27 @@ older_format();
 who();
 refused();
 texts();
+sources();
 settings();
 by_http();
 epochs();
 without_majority();
 bounded();
+full_store();
 own_removal();
+$cluster->shut_down;
+
+$cluster = PgraftCluster->new(name => 'second', nodes => 2, small => 1, timers => { election => '10s' }, conf => "pgraft.hold_level = on\n");
+$cluster->start;
+$cluster->form;
+old_outbox();
+cancelled();
 done_testing();
 
 # Returns a query for these columns of the newest change.
 sub newest { my ($columns) = @_; return "SELECT $columns FROM pgraft_changes ORDER BY number DESC LIMIT 1"; }
+
+sub outbox_of { my ($id) = @_; return $cluster->node($id)->data_dir . '.pgraft/audit_outbox'; }
 
 # Runs psql in another database or as another role, and returns its output and errors.
 sub psql
@@ -51,6 +63,12 @@ sub older_format
 	like(psql($primary, '', q{SET pgraft.reason = 'early'}, 'SELECT pgraft_pause()', 'SELECT pgraft_resume()'),
 		qr/^t\nt.*the reason is not recorded/s, 'at format 8 a change works, and warns that its reason is lost');
 	is($cluster->query($primary, $ALL), '', 'at format 8 nothing is recorded');
+	raise_format();
+	return;
+}
+
+sub raise_format
+{
 	for my $id ($cluster->ids)
 	{
 		$cluster->node($id)->append_conf('postgresql.conf', "pgraft.hold_level = off\n");
@@ -94,6 +112,24 @@ sub texts
 	is(psql($primary, 'dbname=latin1 client_encoding=utf8', newest('reason')), "a b?[2J?? \xC3\xA4\\u20AC", 'another encoding shows what it can');
 	psql($primary, 'dbname=latin1', q{SET pgraft.reason = E'\xf6'}, $change);
 	is(psql($primary, 'dbname=utf8 client_encoding=utf8', newest('reason')), "\xC3\xB6", 'a reason is converted from the encoding of its database');
+	return;
+}
+
+sub sources
+{
+	my $note = unpack('H*', "eve\nher command\nher words");
+
+	$cluster->query($primary, "ALTER DATABASE utf8 SET pgraft.reason = 'default'; ALTER DATABASE utf8 SET pgraft.client_note = '$note'");
+	for my $case (
+		[ '', 'SELECT', '|', 'the defaults of a database are ignored' ],
+		[ 'options=-cpgraft.reason=startup', 'SELECT', '|startup', 'a reason can be in the startup packet' ],
+		[ '', "SET pgraft.client_note = '$note'; SET pgraft.reason = 'own'", 'eve|own', 'pgraft.reason overrides the reason of a note' ])
+	{
+		my ($options, $statement, $expected, $name) = @$case;
+
+		psql($primary, "dbname=utf8 $options", $statement, 'SELECT pgraft_pause() AND pgraft_resume()');
+		is($cluster->query($primary, newest('claimed_user, reason')), $expected, $name);
+	}
 	return;
 }
 
@@ -147,6 +183,7 @@ sub without_majority
 	$cluster->stop($_) for $other, $primary;
 	$cluster->query($standby, "SET pgraft.reason = 'alone'; SELECT pgraft_maintain_node($standby, true)");
 	$cluster->stop($standby);
+	$undelivered = slurp_file(outbox_of($standby));
 	$cluster->start($standby);
 	$cluster->eventually_is($standby, $ALL, $before, 'the trail is loaded from a snapshot, and shown without a majority');
 	$cluster->start($primary, $other);
@@ -174,10 +211,54 @@ sub bounded
 	return;
 }
 
+sub full_store
+{
+	my ($n, $error) = (0, '');
+
+	for my $size (100_000, 1000, 1)
+	{
+		$error = '';
+		$error = ($cluster->try_query($primary, "SELECT pgraft_kv_put('key@{[ ++$n ]}', repeat('x', $size))"))[2] while !$error;
+	}
+	like($error, qr/max_store_size/, 'the store is full');
+	$cluster->query($primary, "SET pgraft.reason = 'full'; SELECT pgraft_pause(), pgraft_resume(), pgraft_maintain_node($other, true)");
+	$cluster->eventually_is($standby, q{SELECT string_agg(action, ' ' ORDER BY number) FROM pgraft_changes WHERE reason = 'full'},
+		'pause resume maintenance_on', 'changes are recorded although the store is full');
+	return;
+}
+
 sub own_removal
 {
 	$cluster->query($other, "SET pgraft.reason = 'retired'; SELECT pgraft_remove_node($other)");
 	$cluster->eventually_is($primary, newest('action, node_id, via_node_id, reason'), "remove_member|$other|$other|retired",
 		'a member that removes itself is recorded by the leader');
+	return;
+}
+
+# Member 2 gets an undelivered record of the first cluster.
+sub old_outbox
+{
+	$cluster->stop(2);
+	unlink(outbox_of(2)) or die "could not remove the outbox: $!";
+	append_to_file(outbox_of(2), $undelivered);
+	$cluster->start(2);
+	$cluster->wait_until('member 2 writes', sub { $cluster->ask(2, q{SELECT pgraft_kv_put('probe', '')}) }) for 1, 2;
+	is($cluster->query(2, $ALL), '', 'at format 8 a member does not deliver its outbox');
+	$cluster->query(2, 'SELECT pgraft_remove_node(2)');
+	$cluster->add(1, 2);
+	raise_format();
+	$cluster->query(2, q{SELECT pgraft_kv_put('probe', '')}) for 1, 2;
+	is($cluster->query(2, $ALL), '', 'the outbox ends with the membership');
+	return;
+}
+
+sub cancelled
+{
+	$cluster->freeze(2);
+	psql(1, '', q{SET statement_timeout = '1s'}, "SELECT pgraft_update_node(1, '@{[ $cluster->address(1) ]}', @{[ $cluster->port(1) ]}, 'renamed')");
+	$cluster->wait_until('the request is given up', sub { $cluster->query(1, 'SELECT queue_depth FROM pg_stat_pgraft') == 0 });
+	$cluster->thaw(2);
+	$cluster->eventually_is(2, newest(q{action, node_name, split_part(details, ';', 1)}), 'update_member|renamed|outcome unknown',
+		'a change whose session was cancelled is recorded');
 	return;
 }
