@@ -37,6 +37,7 @@ $cluster->run('pgraftctl', 'maintenance', 3, 'off', '-h', $sockets, '-p', $port{
 $cluster->eventually_is(1, q{SELECT count(*) FROM pg_stat_pgraft_ha_members WHERE tags ~ 'maintenance'}, 0, 'the maintenance has ended');
 $cluster->wait_stable(repair => 1);
 refused_switchover();
+early_interruption();
 interruption();
 crash();
 done_testing();
@@ -98,11 +99,39 @@ sub refused_switchover
 	return;
 }
 
+sub locked
+{
+	my ($what) = @_;
+	my $session = $cluster->session(1);
+
+	$session->say("BEGIN; LOCK $what; SELECT 'locked';");
+	$session->heard(qr/^locked/m, 60) or die "could not lock $what: $session->{out}\n";
+	return $session;
+}
+
+# The first lock stops the drill after its plan.  The second keeps it waiting for the target to follow the primary.
+sub early_interruption
+{
+	my $comments = locked('pg_description IN SHARE MODE');
+	my $drill = PgraftDrill->start($direct, @switch, '--yes');
+
+	$cluster->wait_until('the drill creates its table',
+		sub { $cluster->query(1, q{SELECT count(*) FROM pg_locks WHERE relation = 'pg_description'::regclass AND NOT granted}) });
+	my $state = locked('pg_stat_pgraft_ha');
+
+	$comments->say('ROLLBACK;');
+	$drill->tells(qr/switching over/);
+	is(stops($drill->report('INT')), 'node2:skipped node3:skipped node1:skipped', 'Ctrl-C stops a switchover that has not begun');
+	$state->say('ROLLBACK;');
+	$_->end for $comments, $state;
+	return;
+}
+
 sub interruption
 {
 	my $drill = PgraftDrill->new($direct, @switch, '--yes');
 
-	$drill->tells(qr/switching over/);
+	$drill->tells(qr/node2 is the primary/);
 	my ($verdict, $report) = $drill->verdict('INT');
 	is($verdict, '3|inconclusive|0|none', 'Ctrl-C among the switchovers leaves the drill without a verdict');
 	is($report->{switchovers}[-1]{outcome}, 'skipped', 'it does not switch back');

@@ -15,11 +15,19 @@ use PgraftEventually qw(poll);
 # The tables of all drills, for a query.
 use constant TABLES => q{FROM pg_class WHERE relname ~ '^pgraft_drill_' AND relkind = 'r'};
 
+# Returns at once.
+sub start
+{
+	my ($class, $conninfo, @options) = @_;
+
+	return $class->SUPER::new('drill', '--json', '-d', $conninfo, @options);
+}
+
 # Returns when the drill has its first acknowledged commit.
 sub new
 {
-	my ($class, $conninfo, @options) = @_;
-	my $self = $class->SUPER::new('drill', '--json', '-d', $conninfo, @options);
+	my ($class, @arguments) = @_;
+	my $self = $class->start(@arguments);
 
 	$self->tells(qr/writing to/);
 	return $self;

@@ -22,6 +22,9 @@
 /* Each primary acknowledges so many commits before the drill goes on. */
 #define COMMITS_BETWEEN 50
 
+/* This signal kills the process of a switchover, but only until it asks for that switchover. */
+#define DO_NOT_BEGIN SIGUSR1
+
 /* The data members, with the primary last: id, name, whether it is the primary, and why it is left out. */
 #define MEMBERS \
 	"WITH m AS (SELECT h.*, " PGRAFT_SITE_IN_TAGS("h.tags") " AS site FROM pg_stat_pgraft_ha_members h)" \
@@ -132,7 +135,13 @@ ctl_continue_tour(CtlDrill *drill, bool is_ending)
 	CtlTour    *tour = &drill->tour;
 
 	if (tour->child.pid != 0 && !ctl_await_child(&tour->child, 0))
+	{
+		if (is_ending)
+			(void) kill(tour->child.pid, DO_NOT_BEGIN);
 		return true;
+	}
+	if (is_ending && tour->child.code < 0)
+		tour->child.pid = 0;
 	if (tour->child.pid != 0)
 		finish_stop(drill);
 	if (is_ending)
@@ -195,6 +204,7 @@ switch_over(void *argument)
 	while ((primary = ctl_value(ctl_read(connection, SETTLED_PRIMARY, 1, &id, CTL_OR_EXIT))) == NULL)
 		if (!ctl_keep_waiting(&wait))
 			pg_fatal("member %s does not follow the primary", stop->name);
+	(void) signal(DO_NOT_BEGIN, SIG_IGN);
 	if (strcmp(primary, stop->id) != 0)
 		ctl_switch_over(connection, &tour->admin, stop->id, true);
 	PQfinish(connection);
