@@ -36,18 +36,33 @@
 	" pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database())," \
 	" pg_catalog.quote_literal(pg_catalog.current_schemas(false))"
 
+/* The owner of a schema can replace any table in it, and so make the drill run its code. */
+#define IS_TRUSTED "nspowner IN (SELECT oid FROM pg_roles WHERE rolsuper" \
+	" OR rolname IN (current_user, 'pg_database_owner')" \
+	" OR oid = (SELECT datdba FROM pg_database WHERE datname = current_database()))"
+
+/* pg_dump may hold a lock for hours. */
+#define BRIEFLY "SET LOCAL lock_timeout = '2s'; "
+
+/* A query whose job was killed must end, or its lock would keep the table from being dropped. */
+#define ENDS_WITH_JOB "SELECT set_config(name, '100', true) FROM pg_settings" \
+	" WHERE name = 'client_connection_check_interval' AND version() ~ 'linux'; "
+
 /* the best schema in which the role may create a table; %s is the search path */
 #define SCHEMA CATALOGS "SELECT quote_ident(nspname) FROM pg_namespace" \
 	" WHERE has_schema_privilege(oid, 'CREATE') AND has_schema_privilege(oid, 'USAGE')" \
-	" AND nspname !~ '^pg_' AND nspname <> 'information_schema'" \
+	" AND nspname !~ '^pg_' AND nspname <> 'information_schema' AND " IS_TRUSTED \
 	" ORDER BY nspname <> '" OWN_SCHEMA "', array_position(%s::name[], nspname), nspname LIMIT 1"
 
-/* the tables of drills that the role may drop, with the fields of their comments */
+/* whether somebody else has taken the name of the drill's schema */
+#define IS_TAKEN CATALOGS "SELECT NOT " IS_TRUSTED " FROM pg_namespace WHERE nspname = '" OWN_SCHEMA "'"
+
+/* the role's own tables of drills, with the fields of their comments */
 #define TABLES CATALOGS "SELECT format('%I.%I', nspname, relname), m[2], m[3], m[4], m[5]" \
 	" FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace," \
 	" regexp_match(obj_description(c.oid, 'pg_class'), '" LABEL_PATTERN "') m" \
 	" WHERE relname ~ '^" PREFIX "[0-9a-f]{16}$' AND relname = m[1] AND relkind = 'r'" \
-	" AND pg_has_role(relowner, 'USAGE')"
+	" AND pg_get_userbyid(relowner) = current_user AND " IS_TRUSTED
 
 static char *this_machine(void);
 static bool is_writable(const CtlJob *job, PGconn *connection);
@@ -145,11 +160,15 @@ choose_schema(const CtlJob *job, PGconn *connection, const PGresult *session)
 		return false;
 	if (PQntuples(schemas) == 0)
 	{
-		tell(job, CTL_EVENT_ERROR, psprintf("role %s may not create a table in database %s",
-											PQgetvalue(session, 0, 2), PQgetvalue(session, 0, 3)));
+		bool		is_taken = ctl_value_or_empty(PQexec(connection, IS_TAKEN))[0] == 't';
+		const char *schema = is_taken ? job->drill->name : OWN_SCHEMA;
+
+		tell(job, CTL_EVENT_ERROR,
+			 psprintf("role %s may not create a table in database %s, in any schema of its own, of the database's owner or of a superuser",
+					  PQgetvalue(session, 0, 2), PQgetvalue(session, 0, 3)));
 		tell(job, CTL_EVENT_HINT,
-			 psprintf("Run this in that database as its owner: CREATE SCHEMA IF NOT EXISTS " OWN_SCHEMA "; GRANT USAGE, CREATE ON SCHEMA " OWN_SCHEMA " TO %s;",
-					  PQgetvalue(session, 0, 2)));
+			 psprintf("Run this in that database as its owner: CREATE SCHEMA IF NOT EXISTS %s; GRANT USAGE, CREATE ON SCHEMA %s TO %s;",
+					  schema, schema, PQgetvalue(session, 0, 2)));
 		return false;
 	}
 	tell(job, CTL_EVENT_SCHEMA, PQgetvalue(schemas, 0, 0));
@@ -232,12 +251,14 @@ static bool
 read_rows(const CtlJob *job, PGconn *connection)
 {
 	const char *table = job->drill->table;
+	int			limit_ms = (int) Min(CTL_SECONDS(job->drill->options->timeout_seconds), PG_INT32_MAX);
 	PGresult   *runs = PQexec(connection,
-							  psprintf(CATALOGS "WITH w AS (INSERT INTO %s VALUES (-1, %lld))"
+							  psprintf(CATALOGS "SET LOCAL statement_timeout = %d; " ENDS_WITH_JOB
+									   "WITH w AS (INSERT INTO %s VALUES (-1, %lld))"
 									   " SELECT route, min(number), max(number) FROM (SELECT route, number,"
 									   " number - row_number() OVER (PARTITION BY route ORDER BY number) AS run"
 									   " FROM %s WHERE route >= 0) r GROUP BY route, run",
-									   table, (long long) ctl_unix_us(), table));
+									   limit_ms, table, (long long) ctl_unix_us(), table));
 
 	if (ctl_has_state(runs, "42P01"))
 		(void) ctl_create_table(job, connection);
@@ -305,7 +326,7 @@ is_abandoned(const CtlJob *job, PGconn *connection, const PGresult *tables, int 
 		return process.state == 'Z' || process.started != strtou64(PQgetvalue(tables, row, 2), NULL, 10);
 	}
 	is_silent = ctl_value_or_empty(PQexec(connection,
-										  psprintf(CATALOGS "SELECT coalesce(max(written_at), to_timestamp(%s)) < now() - interval '%d s' FROM %s",
+										  psprintf(CATALOGS BRIEFLY "SELECT coalesce(max(written_at), to_timestamp(%s)) < now() - interval '%d s' FROM %s",
 												   PQgetvalue(tables, row, 4),
 												   CTL_ABANDONED_SECONDS, table)));
 	if (is_silent[0] == 'f')
@@ -315,11 +336,10 @@ is_abandoned(const CtlJob *job, PGconn *connection, const PGresult *tables, int 
 	return is_silent[0] == 't';
 }
 
-/* Drops a table.  It does not wait long for a lock, which pg_dump may hold for hours. */
 static bool
 drop_table(const CtlJob *job, PGconn *connection, const char *table)
 {
-	return ctl_succeeded(run(job, connection, psprintf("SET LOCAL lock_timeout = '2s'; DROP TABLE IF EXISTS %s", table),
+	return ctl_succeeded(run(job, connection, psprintf(BRIEFLY "DROP TABLE IF EXISTS %s", table),
 							 CTL_EVENT_ERROR));
 }
 
