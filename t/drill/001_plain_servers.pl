@@ -6,6 +6,7 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IO::Socket::INET;
 use PgraftCtl qw(pgraftctl refused);
 use PgraftDrill;
 use PgraftEventually;
@@ -30,6 +31,11 @@ refusals();
 healthy();
 publications();
 leftovers();
+objects_of_others();
+slow_login();
+slow_check();
+no_recovery();
+no_table();
 deleted_rows();
 dropped_table();
 two_primaries();
@@ -138,6 +144,87 @@ sub leftovers
 	is(table_on($two), '', 'the next drill removes what kill -9 left on a second primary');
 	sql($one, 'DROP TABLE ' . join(', ', @others[ 0 .. 2 ]));
 	is(($running->verdict('INT'))[0], '0|passed|0|not checked', 'another drill does not disturb a running one');
+	return;
+}
+
+# Another role could put its own code behind the name of its table, or of any table in its schema.
+sub objects_of_others
+{
+	my $name = 'pgraft_drill_' . 'e' x 16;
+
+	sql($one, qq{CREATE ROLE guest LOGIN; CREATE TABLE $name (written_at timestamptz); ALTER TABLE $name OWNER TO "o'app";}
+		  . "COMMENT ON TABLE $name IS '$name is a scratch table of pgraftctl drill: process 1/1 on elsewhere since 1'");
+	my $session = PgraftSession->new($one->connstr('postgres'));
+
+	$session->say("BEGIN; LOCK $name;");
+	holds($one, "count(*) = 1 FROM pg_locks WHERE relation = '$name'::regclass");
+	is((pgraftctl('drill', '--duration', 1, '--timeout', 20, '-d', $app))[0], 0, 'a locked table of an earlier drill does not hold up the next');
+	sql($one, "SELECT pg_terminate_backend($session->{pid}, 60000)");
+	$session->end;
+
+	sql($one, q{ALTER SCHEMA pgraft_drill OWNER TO guest});
+	like(PgraftDrill->new($one->connstr('postgres'))->report('INT')->{table}, qr/^public\./, "a superuser's drill avoids another role's schema");
+	is(table_on($one), $name, "a superuser's drill leaves another role's table alone");
+
+	my ($grant) = (pgraftctl('drill', '--duration', 1, '-d', $app))[2] =~ /as its owner: (.*)$/s;
+
+	ok($grant, "the privilege to create tables in another role's schema is not enough");
+	sql($one, $grant // '');
+	is((pgraftctl('drill', '--duration', 1, '-d', $app))[0], 0, "the hint works although that schema has the drill's name");
+	sql($one, "ALTER SCHEMA pgraft_drill OWNER TO current_user; DROP TABLE IF EXISTS $name");
+	return;
+}
+
+sub slow_login
+{
+	my $silent = IO::Socket::INET->new(LocalAddr => '127.0.0.1', Listen => 100) or die "could not listen: $!\n";
+	my $drill = PgraftDrill->new($app =~ s/host=/host=127.0.0.1,/r =~ s/port=/'port=' . $silent->sockport . ','/er . ' connect_timeout=3');
+	my $report = $drill->report('INT');
+
+	cmp_ok($report->{longest_outage_seconds}, '<', $report->{seconds} - 1.5, 'the first login is no outage, even if it waits for a silent host');
+	return;
+}
+
+# Runs PL/pgSQL before each further row of a route.  The final check writes as route -1.
+sub on_write
+{
+	my ($route, $code) = @_;
+
+	return sql($one, "CREATE OR REPLACE FUNCTION on_write() RETURNS trigger LANGUAGE plpgsql AS \$\$ BEGIN $code; RETURN NEW; END \$\$;"
+		  . 'CREATE TRIGGER t BEFORE INSERT ON ' . table_on($one) . " FOR EACH ROW WHEN (NEW.route = $route) EXECUTE FUNCTION on_write()");
+}
+
+sub slow_check
+{
+	my $drill = PgraftDrill->new("$app options=-cstatement_timeout=5s", '--timeout', 120);
+
+	sql($one, 'CREATE SEQUENCE attempts; GRANT ALL ON attempts TO PUBLIC');
+	on_write(-1, q{PERFORM pg_sleep(CASE nextval('public.attempts') WHEN 1 THEN 600 ELSE 5.5 END)});
+	is(($drill->verdict('INT'))[0], '0|passed|0|not checked', "after Ctrl-C, the final check has --timeout, and not the role's statement_timeout");
+	is(table_on($one), '', 'an attempt that was given up does not block the drop');
+	return;
+}
+
+sub no_recovery
+{
+	my $drill = PgraftDrill->new($app);
+
+	on_write(0, 'RAISE read_only_sql_transaction');
+	$drill->tells(qr/error 25006/);
+	my ($verdict, $report) = $drill->verdict('INT');
+	is($verdict, '3|inconclusive|0|not checked', 'a drill whose application never writes again does not pass');
+	like($report->{reason}, qr/did not write again/, 'the report gives that reason');
+	return;
+}
+
+sub no_table
+{
+	sql($two, q{REVOKE CREATE ON SCHEMA pgraft_drill FROM "o'app"});
+	my $drill = PgraftDrill->new(at($one, $two));
+
+	PgraftEventually::poll(sub { $drill->errors =~ /STALE READ/ });
+	is(($drill->verdict('INT'))[0], '1|failed|0|not checked', "a writable server without the drill's table is stale");
+	sql($two, q{GRANT CREATE ON SCHEMA pgraft_drill TO "o'app"});
 	return;
 }
 

@@ -38,8 +38,11 @@ typedef struct World
  *	wRS	an acknowledged write			rRS	a read
  *	uRS	a write without an answer		nRS	the same, which does not commit
  *	fRS	a write that gets an error		dRS	a write whose answer comes at the word "..."
+ *	hRS	a write that hangs
  *	>ST	T becomes a copy of S			xRS	the route's first row vanishes
  *	=.S	the final check					zzz	a pause of one second
+ *	+.S	the table is created anew on S	ZZZ	a pause of ten minutes
+ *	c0.	a login of route 0				e0.	one that fails
  */
 static const struct
 {
@@ -72,7 +75,17 @@ static const struct
 	{"a former primary that commits once more", "w1a >ab w2b w1a w2b =.b", "fail 1 2 yes 0 0"},
 	{"no final check", "w0a w0a", "none 0 0 no 0 0"},
 	{"two primaries and no final check", "w1a w2b w1a", "fail 0 2 yes 0 0"},
-	{"no commit of the application", "n0a w1a =.a", "none 0 0 no 1 0"}
+	{"no commit of the application", "n0a w1a =.a", "none 0 0 no 1 0"},
+	{"errors until the end", "w0a f0a w1a =.a", "none 0 0 no 0 0"},
+	{"a commit that hangs until the end", "w0a h0a zzz =.a", "none 0 0 no 1 0"},
+	{"an end during an ordinary commit", "w0a h0a =.a", "pass 0 0 no 1 0"},
+	{"an end while the writer is late", "w0a zzz =.a", "pass 0 0 no 0 0"},
+	{"a table that vanishes in a long silence", "w0a ZZZ r1b +.a w0a r1a =.a", "none 1 2 no 0 0"},
+	{"the same while another route writes", "w0a ZZZ w1a +.a w0a =.a", "fail 2 1 no 0 0"},
+	{"a loss in a long silence", "w0a >ab w0a ZZZ w0b =.b", "fail 1 1 no 0 0"},
+	{"two primaries before the table vanishes", "w1a w2b w1a ZZZ +.a =.a", "fail 3 2 yes 0 0"},
+	{"a stale read before the table vanishes", "w0a r1b ZZZ +.a w0a =.a", "fail 1 2 no 0 0"},
+	{"a loss after the table has vanished", "w0a ZZZ +.a >ab w0a =.b", "fail 2 1 no 0 0"}
 };
 
 static const struct
@@ -88,6 +101,9 @@ static const struct
 	{"a pause in which other routes commit", "w0a zzz w1a w0a", "1040 1040/0"},
 	{"a longer pause that had no error", "w0a r1a r1a r1a w0a f0a w0a", "80 80/0 40/1"},
 	{"a pause until the end", "w0a f0a zzz", "1020 1020/1+"},
+	{"a slow first login", "zzz c0. w0a w0a", "20"},
+	{"a first login that fails", "e0. zzz c0. w0a", "1060 1060/1"},
+	{"a slow later login", "w0a zzz c0. w0a", "1040 1040/0"},
 	{"commits that are always slow", "zzz w0a zzz w0a zzz w0a", "1020 1020/0"}
 };
 
@@ -120,6 +136,8 @@ write_row(World *world, char kind, int route, Server *server)
 	CtlSight	sight = look(world, route, server);
 
 	ctl_ledger_begin(&world->ledger, route);
+	if (kind == 'h')
+		return;
 	if (kind != 'n' && kind != 'f')
 		server->rows[route] |= 1U << world->ledger.accounts[route].n_commits;
 	if (kind == 'd')
@@ -165,9 +183,18 @@ play(const char *history)
 			server->rows[route] &= ~2U;
 		else if (word[0] == '=')
 			check(&world, server);
-		else if (word[0] != 'z')
+		else if (word[0] == '+')
+		{
+			memset(server, 0, sizeof(*server));
+			ctl_ledger_recreate(&world.ledger, sight.ended);
+		}
+		else if (word[0] == 'c')
+			ctl_ledger_connect(&world.ledger, sight.ended);
+		else if (word[0] == 'e')
+			world.ledger.errors_since++;
+		else if (word[0] != 'z' && word[0] != 'Z')
 			write_row(&world, word[0], route, server);
-		world.now += word[0] == 'z' ? 1000 : STEP_MS;
+		world.now += word[0] == 'z' ? 1000 : word[0] == 'Z' ? CTL_SECONDS(CTL_ABANDONED_SECONDS) : STEP_MS;
 	}
 	ctl_ledger_close(&world.ledger, world.now);
 	return world.ledger;

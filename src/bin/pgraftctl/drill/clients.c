@@ -27,6 +27,9 @@
 
 #define SERVER_IDENTITY "pg_catalog.date_part('epoch', pg_catalog.pg_postmaster_start_time())"
 
+/* A fenced primary of pgraft still answers queries on the catalogs, but it grants no advisory lock. */
+#define IS_NOT_FENCED ", pg_catalog.pg_try_advisory_xact_lock_shared(8099268104578687084)"
+
 typedef struct Client
 {
 	const CtlJob *job;
@@ -145,25 +148,34 @@ read_rows(Client *client)
 	return ctl_succeeded(result);
 }
 
-/* Finds out whether a statement on the table can work, so that the log of a standby gets no errors. */
+/*
+ * Finds out whether a statement on the table can work, so that the log of a standby gets no errors.  To a
+ * reader, a writable server without the table is one without any row, if a second look shows that it is not fenced.
+ */
 static bool
 inspect_server(Client *client, bool is_reader)
 {
 	const char *table = client->job->drill->table;
 	char	   *literal = PQescapeLiteral(client->connection, table, strlen(table));
+	bool		confirms = is_reader && client->lacks_table;
+	CtlEvent	event = {.sight.began = ctl_now_ms()};
 	PGresult   *row = PQexec(client->connection,
-							 psprintf(PROBE "SELECT " CTL_IS_WRITABLE ", pg_catalog.to_regclass(%s), " SERVER_IDENTITY,
-									  literal != NULL ? literal : "NULL"));
+							 psprintf(PROBE "SELECT " CTL_IS_WRITABLE ", pg_catalog.to_regclass(%s), "
+									  SERVER_IDENTITY "%s",
+									  literal != NULL ? literal : "NULL",
+									  confirms ? IS_NOT_FENCED : ""));
 
 	PQfreemem(literal);
+	client->lacks_table = false;
 	if (PQntuples(row) == 1)
 	{
 		bool		is_writable = PQgetvalue(row, 0, 0)[0] == 't';
 
 		client->is_ready = is_writable && !PQgetisnull(row, 0, 1);
 		client->lacks_table = is_writable && !client->is_ready;
+		event.kind = confirms && client->lacks_table ? CTL_EVENT_READ : CTL_EVENT_ANSWERED;
 		if (is_reader)
-			ctl_send_event(client->job, (CtlEvent) {.kind = CTL_EVENT_ANSWERED}, PQgetvalue(row, 0, 2));
+			ctl_send_event(client->job, event, PQgetvalue(row, 0, 2));
 	}
 	return ctl_succeeded(row);
 }

@@ -16,7 +16,7 @@
 #include "drill/drill.h"
 
 #define DEFAULT_DURATION_MS (10 * 60 * 1000)
-#define AFTER_SIGNAL_MS 10000	/* for the final check */
+#define AFTER_SIGNAL_MS 10000	/* for a switchover that is under way */
 #define FIRST_ROUND_MS 5000		/* after which its jobs are started again */
 #define HEAD_START_MS 2000		/* of route 0 in each round */
 #define DROP_MS 10000
@@ -238,12 +238,10 @@ check(CtlDrill *drill)
 	int64		round_ms = FIRST_ROUND_MS;
 
 	wait.reason = "After Ctrl-C, another Ctrl-C gives up.";
-	while (!check_once(drill, &wait, round_ms, &error) && keep_waiting(&wait, AFTER_SIGNAL_MS))
+	while (!check_once(drill, &wait, round_ms, &error) && keep_waiting(&wait, CTL_NO_LIMIT))
 		round_ms *= 2;
 	if (!drill->ledger.is_checked)
 		ctl_add_remark(&drill->not_checked, psprintf("Lost commits: the final check failed with: %s", error.text));
-	drill->may_be_removed = drill->was_recreated &&
-		drill->ledger.longest_pause >= CTL_SECONDS(CTL_ABANDONED_SECONDS);
 }
 
 /* Tries route 0, and soon all others beside it.  Stores the last error of route 0. */
@@ -263,14 +261,16 @@ check_once(CtlDrill *drill, CtlWait *wait, int64 round_ms, CtlEvent *error)
 		for (int i = 0; i < n && winner < 0; i++)
 			if (ctl_poll_job(&jobs[i]) && jobs[i].child.code == CTL_OK)
 				winner = i;
-	} while (winner < 0 && ctl_now_ms() - began < round_ms && keep_waiting(wait, AFTER_SIGNAL_MS));
+	} while (winner < 0 && ctl_now_ms() - began < round_ms && keep_waiting(wait, CTL_NO_LIMIT));
 	for (int i = 0; i < n; i++)
 	{
 		ctl_kill_job(&jobs[i]);
 		while (ctl_next_event(&jobs[i], &event))
 		{
 			drill->was_recreated |= event.kind == CTL_EVENT_CREATED;
-			if (event.kind == CTL_EVENT_FOUND && i == winner)
+			if (event.kind == CTL_EVENT_CREATED)
+				ctl_ledger_recreate(&drill->ledger, event.sight.ended);
+			else if (event.kind == CTL_EVENT_FOUND && i == winner)
 				ctl_ledger_find(&drill->ledger, event.sight.route,
 								event.sight.newest[0], event.sight.newest[1]);
 			else if (i == 0 && (event.kind == CTL_EVENT_ERROR || event.kind == CTL_EVENT_NOT_CREATED))

@@ -17,9 +17,6 @@
 
 extern const CtlCommand ctl_cmd_drill;
 
-/* A table without a write for so long is abandoned, if its drill ran on another machine. */
-#define CTL_ABANDONED_SECONDS 600
-
 typedef enum CtlEventKind
 {
 	CTL_EVENT_SENT = 0,			/* a writer sends its next commit */
@@ -118,7 +115,6 @@ typedef struct CtlDrill
 	char		server[256];	/* to which route 0 is connected */
 	bool		has_two_servers;	/* answered at the same time */
 	bool		was_recreated;	/* the table */
-	bool		may_be_removed; /* by a drill that took it for abandoned */
 	const char *doubt;			/* why the drill cannot pass; NULL = it can */
 	CtlTour		tour;
 	CtlList		not_checked;

@@ -20,6 +20,7 @@ static int	last_acknowledged(const CtlLedger *ledger, int route, int number);
 static CtlHole judge(CtlLedger *ledger, const CtlSight *sight, bool has_written);
 static bool sees_into(const CtlLedger *ledger, const CtlSight *sight, CtlHole hole);
 static bool proves_rollback(const char *state, const char *severity);
+static bool seems_abandoned(const CtlLedger *ledger, int64 now);
 static void end_pause(CtlLedger *ledger, int64 now, bool is_over);
 
 void
@@ -46,6 +47,7 @@ ctl_ledger_acknowledge(CtlLedger *ledger, const CtlSight *sight)
 	commit->ended = sight->ended;
 	commit->acknowledged = number;
 	commit->outcome = CTL_COMMIT_ACKNOWLEDGED;
+	ledger->written_at = sight->ended;
 	if (route == 0)
 		end_pause(ledger, sight->ended, true);
 }
@@ -98,6 +100,8 @@ judge(CtlLedger *ledger, const CtlSight *sight, bool has_written)
 		if (sight->newest[route] >= due)
 			continue;
 		missed = commit_of(ledger, route, due);
+		ledger->has_stale_proof |= missed->ended > ledger->removed_at &&
+			!seems_abandoned(ledger, sight->ended);
 		is_stale |= due > own->missed[has_written][route];
 		own->missed[has_written][route] = due;
 		if (missed->ended > most_recent)
@@ -150,6 +154,26 @@ last_acknowledged(const CtlLedger *ledger, int route, int number)
 	return number > 0 ? commit_of(ledger, route, number)->acknowledged : 0;
 }
 
+void
+ctl_ledger_recreate(CtlLedger *ledger, int64 now)
+{
+	if (seems_abandoned(ledger, now))
+		ledger->removed_at = now;
+}
+
+static bool
+seems_abandoned(const CtlLedger *ledger, int64 now)
+{
+	return now - ledger->written_at >= CTL_SECONDS(CTL_ABANDONED_SECONDS);
+}
+
+void
+ctl_ledger_connect(CtlLedger *ledger, int64 now)
+{
+	if (ledger->accounts[0].n_commits == 0 && ledger->errors_since == 0)
+		ledger->acknowledged_at = now;
+}
+
 bool
 ctl_ledger_is_out(const CtlLedger *ledger, int64 now)
 {
@@ -160,9 +184,13 @@ ctl_ledger_is_out(const CtlLedger *ledger, int64 now)
 void
 ctl_ledger_close(CtlLedger *ledger, int64 now)
 {
+	int			sent = ledger->accounts[0].n_commits;
 	CtlOutage	longest;
 	int			i;
 
+	/* a writer that is merely late for its next commit has not stopped */
+	ledger->has_stopped = ctl_ledger_is_out(ledger, now) &&
+		(ledger->errors_since > 0 || last_acknowledged(ledger, 0, sent) < sent);
 	end_pause(ledger, Max(now, ledger->acknowledged_at), false);
 	longest = ledger->longest_unlisted;
 	if (ledger->n_outages == 0 || longest.ms == 0)
@@ -215,6 +243,8 @@ ctl_ledger_tally(const CtlLedger *ledger, int route)
 			{
 				tally.acknowledged++;
 				tally.lost += ledger->is_checked && !commit->is_found;
+				tally.removed += ledger->is_checked && !commit->is_found &&
+					commit->ended <= ledger->removed_at;
 			}
 			else if (commit->outcome == CTL_COMMIT_FAILED)
 			{
@@ -233,8 +263,13 @@ ctl_ledger_tally(const CtlLedger *ledger, int route)
 CtlVerdict
 ctl_ledger_verdict(const CtlLedger *ledger)
 {
-	if (ctl_ledger_tally(ledger, -1).lost > 0 || ledger->stale_reads > 0 || ledger->has_second_primary)
+	CtlTally	all = ctl_ledger_tally(ledger, -1);
+
+	if (all.lost > all.removed || ledger->has_second_primary ||
+		(ledger->removed_at != 0 ? ledger->has_stale_proof : ledger->stale_reads > 0))
 		return CTL_DRILL_FAILED;
+	if (ledger->removed_at != 0 || ledger->has_stopped)
+		return CTL_DRILL_INCONCLUSIVE;
 	return ledger->is_checked && ctl_ledger_tally(ledger, 0).acknowledged > 0 ?
 		CTL_DRILL_PASSED : CTL_DRILL_INCONCLUSIVE;
 }

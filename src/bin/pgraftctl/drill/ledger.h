@@ -18,6 +18,9 @@
 /* A pause without an error is an outage if it exceeds the shortest one by so much. */
 #define CTL_OUTAGE_MS 250
 
+/* A table without a write for so long is abandoned, if its drill ran on another machine. */
+#define CTL_ABANDONED_SECONDS 600
+
 typedef enum CtlCommitOutcome
 {
 	CTL_COMMIT_UNKNOWN = 0,
@@ -77,7 +80,7 @@ typedef struct CtlOutage
 	bool		is_over;
 } CtlOutage;
 
-/* Zero it, and set `acknowledged_at` to the beginning of the drill. */
+/* Zero it, and set `acknowledged_at` and `written_at` to the beginning of the drill. */
 typedef struct CtlLedger
 {
 	CtlAccount	accounts[CTL_MAX_ROUTES];
@@ -85,8 +88,12 @@ typedef struct CtlLedger
 	int			stale_reads;
 	bool		has_second_primary;
 	bool		is_checked;		/* the caller sets it after the final check */
+	int64		written_at;		/* the last acknowledged commit of any route */
+	int64		removed_at;		/* see ctl_ledger_recreate(); 0 = never */
+	bool		has_stale_proof;	/* a read that no removal explains */
 
 	/* of route 0 */
+	bool		has_stopped;	/* it failed or hung until the end */
 	int64		acknowledged_at;
 	int			errors_since;	/* the caller counts them */
 	int64		shortest_pause;
@@ -100,6 +107,7 @@ typedef struct CtlTally
 {
 	int			acknowledged;
 	int			lost;			/* of those; needs the final check */
+	int			removed;		/* of the lost ones, perhaps by another drill */
 	int			failed;
 	int			failed_found;	/* of those; likewise */
 	int			unknown;
@@ -118,6 +126,15 @@ extern void ctl_ledger_refuse(CtlLedger *ledger, int route, int64 ended, const c
 
 /* Judges a read that has written nothing. */
 extern void ctl_ledger_read(CtlLedger *ledger, const CtlSight *sight);
+
+/* Records a login of route 0.  The time that its first one takes is no outage, unless there was an error. */
+extern void ctl_ledger_connect(CtlLedger *ledger, int64 now);
+
+/*
+ * Records that a server lacked the table.  After a long silence of all routes, another drill may have removed
+ * it, so that the absence of earlier commits proves nothing.
+ */
+extern void ctl_ledger_recreate(CtlLedger *ledger, int64 now);
 
 /* Returns whether route 0 is in an outage at this time. */
 extern bool ctl_ledger_is_out(const CtlLedger *ledger, int64 now);

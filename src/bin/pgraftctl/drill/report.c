@@ -80,12 +80,14 @@ ctl_report_drill(CtlDrill *drill)
 	Summary		summary = {.all = ctl_ledger_tally(&drill->ledger, -1)};
 
 	summary.verdict = ctl_ledger_verdict(&drill->ledger);
-	if (drill->may_be_removed || (summary.verdict == CTL_DRILL_PASSED && drill->doubt != NULL))
+	if (summary.verdict == CTL_DRILL_PASSED && drill->doubt != NULL)
 		summary.verdict = CTL_DRILL_INCONCLUSIVE;
 	summary.reason = explain(drill, &summary);
 	summary.second_primary = judge_addresses(drill);
 	if (drill->ledger.n_outages == 0 && drill->tour.n_stops == 0)
 		ctl_add_remark(&drill->not_checked, "An outage: the application's connection worked all the time.");
+	if (summary.all.removed > 0)
+		ctl_add_remark(&drill->notes, psprintf("Lost commits that another drill may have removed: %d.", summary.all.removed));
 	if (summary.all.failed_found > 0)
 		ctl_add_remark(&drill->notes, psprintf("Commits that got an error, but took effect: %d.", summary.all.failed_found));
 	if (drill->options->format == CTL_JSON)
@@ -127,11 +129,12 @@ static const char *
 explain(const CtlDrill *drill, const Summary *summary)
 {
 	const CtlLedger *ledger = &drill->ledger;
+	int			lost = summary->all.lost - summary->all.removed;
 
-	if (drill->may_be_removed)
+	if (ledger->removed_at != 0 && summary->verdict != CTL_DRILL_FAILED)
 		return "the table vanished in an outage so long that another drill may have removed it";
-	if (summary->all.lost > 0)
-		return psprintf("%d acknowledged %s lost%s", summary->all.lost, summary->all.lost == 1 ? "commit was" : "commits were",
+	if (lost > 0)
+		return psprintf("%d acknowledged %s lost%s", lost, lost == 1 ? "commit was" : "commits were",
 						ledger->has_second_primary ? ", and there was a second primary" : "");
 	if (ledger->has_second_primary)
 		return "there was a second primary";
@@ -141,7 +144,10 @@ explain(const CtlDrill *drill, const Summary *summary)
 		return "no primary answered the final check";
 	if (drill->acknowledged == 0)
 		return "no commit of the application's connection was acknowledged";
-	return drill->doubt != NULL ? drill->doubt : "no acknowledged commit was lost";
+	if (drill->doubt != NULL)
+		return drill->doubt;
+	return ledger->has_stopped ? "the application's connection did not write again after its last outage" :
+		"no acknowledged commit was lost";
 }
 
 static void

@@ -32,7 +32,7 @@ static int64 progress_at;
 void
 ctl_start_clients(CtlDrill *drill)
 {
-	drill->began = drill->ledger.acknowledged_at = progress_at = ctl_now_ms();
+	drill->began = drill->ledger.acknowledged_at = drill->ledger.written_at = progress_at = ctl_now_ms();
 	drill->began_unix_ms = ctl_unix_us() / 1000;
 	for (int i = 0; i < drill->n_routes; i++)
 	{
@@ -143,8 +143,10 @@ take_event(CtlDrill *drill, const CtlEvent *event, bool is_writer)
 			ctl_ledger_refuse(&drill->ledger, sight->route, sight->ended, event->state, event->severity);
 			break;
 		case CTL_EVENT_CONNECTED:
-			if (is_application)
-				strlcpy(drill->server, event->text, sizeof(drill->server));
+			if (!is_application)
+				break;
+			strlcpy(drill->server, event->text, sizeof(drill->server));
+			ctl_ledger_connect(&drill->ledger, sight->ended);
 			break;
 		case CTL_EVENT_READ:
 			ctl_ledger_read(&drill->ledger, sight);
@@ -155,6 +157,7 @@ take_event(CtlDrill *drill, const CtlEvent *event, bool is_writer)
 			break;
 		case CTL_EVENT_CREATED:
 			drill->was_recreated = true;
+			ctl_ledger_recreate(&drill->ledger, sight->ended);
 			break;
 		case CTL_EVENT_NOT_CREATED:
 			strlcpy(route->obstacle, event->text, sizeof(route->obstacle));
