@@ -150,7 +150,8 @@ read_rows(Client *client)
 
 /*
  * Finds out whether a statement on the table can work, so that the log of a standby gets no errors.  To a
- * reader, a writable server without the table is one without any row, if a second look shows that it is not fenced.
+ * reader, a writable server without the table is one without any row, if a second look shows that it is not
+ * fenced.
  */
 static bool
 inspect_server(Client *client, bool is_reader)
