@@ -72,11 +72,11 @@ static const struct
 	const char *advice;
 }			others[] = {
 	[PGRAFT_HTTP_NO_KEYS] = {BAD_REQUEST, "this request has no keys"},
-	[PGRAFT_HTTP_SWITCHOVER_KEYS] = {BAD_REQUEST, "use \"leader\", \"candidate\", \"scheduled_at\" and \"allow_unfit\""},
+	[PGRAFT_HTTP_SWITCHOVER_KEYS] = {BAD_REQUEST, "use \"leader\", \"candidate\", \"scheduled_at\", \"allow_unfit\" and \"reason\""},
 	[PGRAFT_HTTP_CONFIG_KEYS] = {NOT_IMPLEMENTED, PGRAFT_HTTP_ONLY_PAUSE},
 	[PGRAFT_HTTP_RESTART_KEYS] = {NOT_IMPLEMENTED,
-	"a restart accepts only \"role\", \"restart_pending\" and \"force\", and begins at once"},
-	[PGRAFT_HTTP_REINITIALIZE_KEYS] = {BAD_REQUEST, "use \"force\" and \"from_leader\""}
+	"a restart accepts only \"role\", \"restart_pending\", \"force\" and \"reason\", and begins at once"},
+	[PGRAFT_HTTP_REINITIALIZE_KEYS] = {BAD_REQUEST, "use \"force\", \"from_leader\" and \"reason\""}
 };
 
 typedef struct Reader

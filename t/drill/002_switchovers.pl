@@ -56,6 +56,8 @@ sub refusals
 	$other->init('plain');
 	$other->start;
 	refused([ 'drill', '-d', $other->connstr('postgres'), @switch, '--yes' ], 3, qr/not lead to the same cluster/, 'switchovers of another cluster');
+	refused([ 'drill', '-d', $other->connstr('postgres'), '--switchover', '--yes' ], 3, qr/\A[^\n]*lacks the extension[^\n]*\n[^\n]*--admin/,
+		'switchovers through a database without pgraft');
 	$other->stop('immediate');
 	is($cluster->query(1, 'SELECT count(*) ' . PgraftDrill::TABLES), 0, 'a drill that was not confirmed leaves no table');
 	return;
@@ -129,13 +131,13 @@ sub early_interruption
 
 sub interruption
 {
-	my $drill = PgraftDrill->new($direct, @switch, '--yes');
+	my $drill = PgraftDrill->new($direct, '--switchover', '--admin', $cluster->connection(1) . ' password=unused', '--yes');
 
 	$drill->tells(qr/node2 is the primary/);
 	my ($verdict, $report) = $drill->verdict('INT');
 	is($verdict, '3|inconclusive|0|none', 'Ctrl-C among the switchovers leaves the drill without a verdict');
 	is($report->{switchovers}[-1]{outcome}, 'skipped', 'it does not switch back');
-	like("@{ $report->{notes} }", qr/pgraftctl switchover 1 /, 'it prints the command that does');
+	like("@{ $report->{notes} }", qr/pgraftctl switchover 1 --dbname (?!.*unused).*port=@{[ $port{1} ]}/, 'it prints the command that does, without the password');
 	return;
 }
 

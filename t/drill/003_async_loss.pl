@@ -51,6 +51,7 @@ my ($verdict, $report) = $drill->verdict('INT');
 
 cmp_ok($lost, '>', 0, 'the failover has lost commits');
 is($verdict, "1|failed|$lost|none", 'the drill fails with their number, and finds no second primary') or diag($drill->output);
+like("@{ $report->{notes} }", qr/no synchronous standby/, 'a note says that commits waited for no standby');
 cmp_ok($report->{stale_reads}, '>', 0, 'the first reads on the new primary were stale');
 is($cluster->query($new, 'SELECT count(*) ' . PgraftDrill::TABLES), 0, 'the table is gone on the new primary');
 done_testing();

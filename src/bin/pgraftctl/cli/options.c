@@ -53,7 +53,7 @@ static bool take_from_dbname(CtlOptions *options, const char *value);
 static bool merge_into_from(CtlOptions *options, const char *conninfo);
 static bool looks_like_conninfo(const char *value);
 static const char *split_host(char *text, const char **port);
-static bool has_password(const char *conninfo);
+static const char *without_secrets(const char *conninfo);
 
 const CtlOption ctl_opt_help = {
 	.name = "help", .letter = '?',
@@ -548,18 +548,17 @@ split_host(char *text, const char **port)
 	return text;
 }
 
-/* A printed password would end up in somebody's log. */
-static bool
-has_password(const char *conninfo)
+/* Returns a connection string without its secrets, which would end up in somebody's log.  It may be NULL. */
+static const char *
+without_secrets(const char *conninfo)
 {
 	PQconninfoOption *options = conninfo != NULL ? PQconninfoParse(conninfo, NULL) : NULL;
-	PQconninfoOption *option;
-	bool		has = false;
 
-	for (option = options; option != NULL && option->keyword != NULL; option++)
-		has = has || (option->dispchar[0] == '*' && option->val != NULL);
+	for (const PQconninfoOption *option = options; option != NULL && option->keyword != NULL; option++)
+		if (option->dispchar[0] == '*' && option->val != NULL)
+			conninfo = ctl_without_option(conninfo, option->keyword);
 	PQconninfoFree(options);
-	return has;
+	return conninfo;
 }
 
 char *
@@ -569,8 +568,7 @@ ctl_command(const CtlOptions *options, const char *command)
 	const char *prefix = getenv(CTL_HINT_PREFIX_VARIABLE);
 
 	appendPQExpBuffer(text, "%spgraftctl %s", prefix != NULL ? prefix : "", command);
-	if (!has_password(options->conninfo))
-		ctl_append_argument(text, "dbname", options->conninfo);
+	ctl_append_argument(text, "dbname", without_secrets(options->conninfo));
 	ctl_append_argument(text, "host", options->host);
 	ctl_append_argument(text, "pg-port", options->port);
 	ctl_append_argument(text, "username", options->user);

@@ -85,7 +85,7 @@ ctl_report_drill(CtlDrill *drill)
 	summary.reason = explain(drill, &summary);
 	summary.second_primary = judge_addresses(drill);
 	if (drill->ledger.n_outages == 0 && drill->tour.n_stops == 0)
-		ctl_add_remark(&drill->not_checked, "An outage: the application's connection worked all the time.");
+		ctl_add_remark(&drill->not_checked, "A failover: the drill saw no outage.");
 	if (summary.all.removed > 0)
 		ctl_add_remark(&drill->notes, psprintf("Lost commits that another drill may have removed: %d.", summary.all.removed));
 	if (summary.all.failed_found > 0)
@@ -146,8 +146,10 @@ explain(const CtlDrill *drill, const Summary *summary)
 		return "no commit of the application's connection was acknowledged";
 	if (drill->doubt != NULL)
 		return drill->doubt;
-	return ledger->has_stopped ? "the application's connection did not write again after its last outage" :
-		"no acknowledged commit was lost";
+	if (ledger->has_stopped)
+		return "the application's connection did not write again after its last outage";
+	return ledger->n_outages > 0 || drill->tour.n_stops > 0 ? "no acknowledged commit was lost" :
+		"no acknowledged commit was lost, but no outage put that to the test";
 }
 
 static void

@@ -31,10 +31,14 @@
 
 #define CATALOGS "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL search_path = pg_catalog, pg_temp; "
 
-/* whether the server is writable, synchronous_commit, the quoted role and database, and the search path */
+/*
+ * whether the server is writable, synchronous_commit, the quoted role and database, the search path, and
+ * whether the server has synchronous standbys
+ */
 #define SESSION "SELECT " CTL_IS_WRITABLE ", pg_catalog.current_setting('synchronous_commit')," \
 	" pg_catalog.quote_ident(current_user), pg_catalog.quote_ident(pg_catalog.current_database())," \
-	" pg_catalog.quote_literal(pg_catalog.current_schemas(false))"
+	" pg_catalog.quote_literal(pg_catalog.current_schemas(false))," \
+	" pg_catalog.current_setting('synchronous_standby_names') <> ''"
 
 /* The owner of a schema can replace any table in it, and so make the drill run its code. */
 #define IS_TRUSTED "nspowner IN (SELECT oid FROM pg_roles WHERE rolsuper" \
@@ -116,6 +120,8 @@ ctl_prepare_job(void *argument)
 	const char *level;
 	bool		is_done;
 
+	if (PQstatus(connection) != CONNECTION_OK && job->drill->n_routes > 1)
+		tell(job, CTL_EVENT_HINT, "No other host of the connection string accepts the login either.  The drill needs a working primary to begin.");
 	if (session == NULL)
 		return CTL_FAILED;
 	if (PQgetvalue(session, 0, 0)[0] != 't')
@@ -131,6 +137,8 @@ ctl_prepare_job(void *argument)
 	if (strcmp(level, "off") == 0 || strcmp(level, "local") == 0)
 		tell(job, CTL_EVENT_NOTE,
 			 psprintf("This connection has synchronous_commit = %s, so its commits do not wait for a standby.", level));
+	else if (PQgetvalue(session, 0, 5)[0] != 't')
+		tell(job, CTL_EVENT_NOTE, "The server had no synchronous standby when the drill began, so its commits waited for none.");
 	remove_leftovers(job, connection);
 	is_done = choose_schema(job, connection, session) && ctl_create_table(job, connection);
 	PQfinish(connection);

@@ -63,6 +63,9 @@ ctl_plan_tour(CtlDrill *drill, const char *admin)
 		if (!ctl_is_conninfo(tour->admin.conninfo))
 			return ctl_fail("invalid connection string in option --admin");
 	}
+
+	/* the login may be the application's, and lead into its pool */
+	ctl_allow_poolers();
 	members = read_members(tour);
 	if (members == NULL || (PQntuples(members) > 0 && PQgetvalue(members, 0, 5)[0] != 't'))
 	{
@@ -90,7 +93,9 @@ read_members(CtlTour *tour)
 	PGconn	   *connection = ctl_connect(&tour->admin);
 	PGresult   *members = NULL;
 
-	if (connection != NULL && ctl_check_objects(connection))
+	if (connection != NULL && ctl_objects_version(connection)[0] == '\0')
+		pg_log_error("database \"%s\" lacks the extension pgraft", PQdb(connection));
+	else if (connection != NULL && ctl_check_objects(connection))
 		members = ctl_read(connection, MEMBERS, 0, NULL, NULL);
 	if (PQntuples(members) > 0)
 	{
