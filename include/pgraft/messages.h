@@ -59,7 +59,7 @@ extern void pgraft_define_recent_messages(void);
 extern void pgraft_keep_messages(void);
 
 #ifndef FRONTEND
-/* Stores a message if this library has raised it.  A hook that withholds one from the log calls this first. */
+/* Stores a message if this library has raised it.  A hook that drops one calls this first. */
 extern void pgraft_keep_message(const ErrorData *error);
 #endif
 

@@ -124,7 +124,8 @@ resume_membership(PgraftNode *node, const PgraftError *moved)
 static void
 refuse_state(PgraftNode *node, const PgraftError *error)
 {
-	if (error->code != PGRAFT_ERR_IN_USE && error->code != PGRAFT_ERR_MISMATCH && error->code != PGRAFT_ERR_CLONE)
+	if (error->code != PGRAFT_ERR_IN_USE && error->code != PGRAFT_ERR_MISMATCH &&
+		error->code != PGRAFT_ERR_CLONE)
 		pgraft_message_file_open();
 	pgraft_node_fail(node, error, "its state cannot be used");
 }

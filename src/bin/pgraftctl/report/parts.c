@@ -186,9 +186,10 @@ ctl_collect_parts(CtlReport *report, const CtlReportMember *member)
 	if (ctl_value(ctl_try_query(member->connection, "SELECT 1 WHERE NOT pg_has_role('pg_read_all_settings', 'USAGE')",
 								0, NULL, CTL_ANSWER_SECONDS)) != NULL)
 		record_lack(report, member, "some settings", "the role is not a member of pg_read_all_settings");
-	if (ctl_is_pooled(member->connection, CTL_ANSWER_SECONDS) && PQstatus(member->connection) == CONNECTION_OK &&
-		!ctl_is_silent(member->connection))
-		record_lack(report, member, "a direct connection", "it was reached only through a pooler, so its files may have another member's answers");
+	if (ctl_is_pooled(member->connection, CTL_ANSWER_SECONDS) &&
+		PQstatus(member->connection) == CONNECTION_OK && !ctl_is_silent(member->connection))
+		record_lack(report, member, "a direct connection",
+					"it was reached only through a pooler, so its files may have another member's answers");
 }
 
 /* The members' values are compared after they were replaced, so no secret is sent to a server. */
@@ -204,7 +205,8 @@ ctl_collect_differences(CtlReport *report)
 	int			n = 0;
 
 	for (const CtlReportMember *member = report->members; member < CTL_END_OF_MEMBERS(report); member++)
-		if (PQstatus(member->connection) == CONNECTION_OK && !member->is_witness && !ctl_is_silent(member->connection))
+		if (PQstatus(member->connection) == CONNECTION_OK && !member->is_witness &&
+			!ctl_is_silent(member->connection))
 		{
 			compared[n++] = (CtlMember) {.id = psprintf("%d", member->id), .connection = member->connection, .answers = true};
 			with_files &= is_superuser(member->connection);

@@ -27,7 +27,8 @@ static int	run(CtlOptions *options);
 static void probe_disk(CtlReport *report, int (*reader) (void *), char *directory, const char *contents);
 static int	read_hosts(void *directory);
 static int	read_files(void *directory);
-static void collect_local_files(CtlReport *report, const char *data_directory, char *directory, bool has_settings);
+static void collect_local_files(CtlReport *report, const char *data_directory, char *directory,
+								bool has_settings);
 static void record_absence(CtlReport *report, const CtlReportMember *member);
 static void write_index(CtlReport *report, PQExpBuffer index, int n_answers);
 static char *utc_text(const char *format);
