@@ -258,7 +258,7 @@ COMMENT ON COLUMN pgraft_history_steps.node_id IS 'Id of the member that the ste
 COMMENT ON COLUMN pgraft_history_steps.name IS 'Name of that member.';
 COMMENT ON COLUMN pgraft_history_steps.code IS
 'For evidence, the cause.  For chosen and passed_over, the rule that decided.
-For loss: none (proven), counted, possible, not_proven or unknown.';
+For loss: none (proven), counted, possible, not_proven, refuted or unknown.';
 COMMENT ON COLUMN pgraft_history_steps.lsn IS 'End of the WAL that the member reported.  For resumed, the start of the new timeline.';
 COMMENT ON COLUMN pgraft_history_steps.duration IS
 'Milliseconds for which the evidence was observed.  For resumed, the length of the outage.  Null if unknown.';

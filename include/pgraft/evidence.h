@@ -56,20 +56,22 @@ typedef enum PgraftProof
 {
 	PGRAFT_PROOF_UNKNOWN = 0,	/* no choice is recorded */
 	PGRAFT_PROOF_NONE,
-	/* the values below are proofs */
 	PGRAFT_PROOF_REPORTS,		/* of all but k members of the sync sets */
 	PGRAFT_PROOF_RESIGNATION,
 	PGRAFT_PROOF_SWITCHOVER,
-	PGRAFT_PROOF_SAME_PRIMARY
+	PGRAFT_PROOF_SAME_PRIMARY,
+	PGRAFT_PROOF_REFUTED		/* a member had commits that the primary
+								 * lacked */
 } PgraftProof;
 
-#define PGRAFT_LAST_PROOF PGRAFT_PROOF_SAME_PRIMARY
+#define PGRAFT_LAST_PROOF PGRAFT_PROOF_REFUTED
 
 /* Part of an epoch.  All zeros if it began in an older format version. */
 typedef struct PgraftEvidence
 {
 	bool		is_recorded;
 	bool		is_retry;		/* the epoch before it had no promotion */
+	bool		is_drained;		/* the old primary has stopped in good order */
 	uint32		observer;		/* has begun the epoch; 0 = an operator */
 	uint32		subject;		/* the primary or chosen member that it ends */
 	int64		since;			/* that member's last sign of life or work, on

@@ -32,7 +32,7 @@ typedef enum PgraftSeverity
 typedef enum PgraftProblemUnit
 {
 	PGRAFT_UNIT_UNREPORTED = 0, /* members do not report this code */
-	PGRAFT_UNIT_NONE,			/* the value is 1 */
+	PGRAFT_UNIT_NONE,			/* the value is not shown */
 	PGRAFT_UNIT_COUNT,
 	PGRAFT_UNIT_MEMBER,			/* its id */
 	PGRAFT_UNIT_PERCENT,

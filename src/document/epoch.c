@@ -157,7 +157,15 @@ choose(const PgraftHaDocument *document, PgraftChoice *choice)
 		return best != NULL && best->reported;
 	}
 	if (document->switchover_from != 0)
-		return pgraft_ha_reports_suffice(document) && choose_successor(document, choice);
+	{
+		if (!pgraft_ha_reports_suffice(document) || !choose_successor(document, choice))
+			return false;
+
+		/* a primary that crashed while draining has lost its unflushed WAL */
+		choice->proof = document->history[document->n_history - 1].evidence.is_drained ?
+			PGRAFT_PROOF_SWITCHOVER : find_proof(document, pgraft_ha_known_member(document, choice->id));
+		return true;
+	}
 	best = pgraft_ha_known_member(document, document->successor);
 	if (best != NULL && !best->reported)
 		return false;
@@ -184,13 +192,17 @@ pgraft_ha_name_primary(const PgraftHaDocument *document, uint32 id, PgraftChoice
 		choice->rules[i] = rule;
 }
 
-/* The best member gets the rule that has decided against its closest competitor. */
+/*
+ * The best member gets the rule that has decided against its closest competitor.  The excluded members
+ * count only if it was compared with nobody.
+ */
 const PgraftHaMember *
 pgraft_ha_pick(const PgraftHaDocument *document, PgraftComparison compare, PgraftChoice *choice)
 {
 	const PgraftHaMember *members = document->members;
 	int			best = -1;
-	int			closest = PGRAFT_RULE_NO_REPORT;
+	int			closest = PGRAFT_RULE_NONE;
+	int			excluded = PGRAFT_RULE_NO_REPORT;
 	int			i;
 
 	for (i = 0; i < document->n_members; i++)
@@ -208,12 +220,14 @@ pgraft_ha_pick(const PgraftHaDocument *document, PgraftComparison compare, Pgraf
 			int			rule = compare(document, &members[best], &members[i]);
 
 			choice->rules[i] = rule != 0 ? rule : PGRAFT_RULE_ID;
+			closest = Max(closest, choice->rules[i]);
 		}
-		closest = Max(closest, choice->rules[i]);
+		else
+			excluded = Max(excluded, choice->rules[i]);
 	}
 	choice->id = members[best].id;
 	choice->proof = PGRAFT_PROOF_NONE;
-	choice->rules[best] = closest;
+	choice->rules[best] = closest != PGRAFT_RULE_NONE ? closest : excluded;
 	return &members[best];
 }
 
@@ -299,17 +313,14 @@ choose_successor(const PgraftHaDocument *document, PgraftChoice *choice)
 			choice->rules[i] = member->reported ? PGRAFT_RULE_WAL : PGRAFT_RULE_NO_REPORT;
 		else if (member->id == document->switchover_target)
 		{
-			pgraft_ha_name_primary(document, member->id, PGRAFT_RULE_TARGET, PGRAFT_PROOF_SWITCHOVER, choice);
+			pgraft_ha_name_primary(document, member->id, PGRAFT_RULE_TARGET, PGRAFT_PROOF_NONE, choice);
 			return true;
 		}
 		else
 			choice->rules[i] = pgraft_ha_may_lead(document, member) ? PGRAFT_RULE_NONE :
 				PGRAFT_RULE_MAY_NOT_LEAD;
 	}
-	if (document->switchover_target != 0 || pgraft_ha_pick(document, compare_successors, choice) == NULL)
-		return false;
-	choice->proof = PGRAFT_PROOF_SWITCHOVER;
-	return true;
+	return document->switchover_target == 0 && pgraft_ha_pick(document, compare_successors, choice) != NULL;
 }
 
 /* The PgraftComparison of a switchover, in which all candidates have enough WAL. */

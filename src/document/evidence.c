@@ -26,6 +26,7 @@ static bool is_recording(const PgraftHaDocument *document);
 static PgraftCandidate *copy_report(PgraftHaDocument *document, const PgraftHaMember *member);
 static void drop_oldest_epoch(PgraftHaDocument *document);
 static bool may_be_proven(const PgraftHaDocument *document, const PgraftHaEpoch *entry);
+static bool has_proof(const PgraftHaEpoch *entry);
 
 void
 pgraft_ha_gather_evidence(const PgraftHaDocument *document, const PgraftHaCommand *command,
@@ -48,6 +49,7 @@ pgraft_ha_gather_evidence(const PgraftHaDocument *document, const PgraftHaComman
 			break;
 		case PGRAFT_HA_DRAINED:
 			evidence->since = pgraft_ha_time_before(command->time, command->as.drained.stopped_for);
+			evidence->is_drained = true;
 			break;
 		case PGRAFT_HA_DEMOTED:
 			break;
@@ -85,6 +87,31 @@ pgraft_ha_record_choice(PgraftHaDocument *document, const PgraftChoice *choice)
 	entry->evidence.proof = may_be_proven(document, entry) ? choice->proof : PGRAFT_PROOF_NONE;
 	entry->evidence.sync_k = set->k;
 	entry->evidence.sync_n = set->n;
+	for (i = 0; i < document->n_members; i++)
+		pgraft_ha_refute_proofs(document, &document->members[i]);
+}
+
+/*
+ * The value of the problem is the epoch of the last commit that the member has and the primary lacks.  An
+ * epoch may have dropped that commit if it has chosen another member's WAL of that epoch or an older one,
+ * directly or through a failed attempt.  The epochs after it have lost nothing more, and keep their proofs.
+ */
+void
+pgraft_ha_refute_proofs(PgraftHaDocument *document, const PgraftHaMember *member)
+{
+	uint64		kept = member->problems.values[PGRAFT_CODE_PRIMARY_LACKS_COMMITS];
+	int			i;
+
+	for (i = 0; kept != 0 && i < document->n_history; i++)
+	{
+		PgraftHaEpoch *entry = &document->history[i];
+		const PgraftHaEpoch *base = pgraft_ha_find_epoch(document, entry->base_epoch);
+
+		if (has_proof(entry) && entry->epoch > kept && entry->new_primary != member->id &&
+			(entry->base_epoch <= kept ||
+			 (base != NULL && !base->promoted && base->evidence.proof == PGRAFT_PROOF_REFUTED)))
+			entry->evidence.proof = PGRAFT_PROOF_REFUTED;
+	}
 }
 
 /* Returns whether the current epoch began in a format version that records it. */
@@ -145,13 +172,19 @@ may_be_proven(const PgraftHaDocument *document, const PgraftHaEpoch *entry)
 	const PgraftHaEpoch *base = pgraft_ha_find_epoch(document, entry->base_epoch);
 
 	return pgraft_epoch_keeps_floor(entry) && last != NULL && last->new_primary != 0 &&
-		(entry->base_epoch <= document->primary_epoch ||
-		 (base != NULL && base->evidence.proof > PGRAFT_PROOF_NONE));
+		(entry->base_epoch <= document->primary_epoch || (base != NULL && has_proof(base)));
+}
+
+/* Returns whether the epoch has a proof that still stands. */
+static bool
+has_proof(const PgraftHaEpoch *entry)
+{
+	return entry->evidence.proof > PGRAFT_PROOF_NONE && entry->evidence.proof != PGRAFT_PROOF_REFUTED;
 }
 
 /*-
  * For each epoch
- *	1	is_recorded, 0 or 1		1	is_retry, 0 or 1
+ *	1	is_recorded, 0 or 1		1	is_retry, 0 or 1	1	is_drained, 0 or 1
  *	4	observer				4	subject
  *	8	since					4	timeout
  *	1	proof					1	sync_k			1	sync_n
@@ -169,6 +202,7 @@ pgraft_ha_put_evidence(unsigned char *out, const PgraftHaDocument *document)
 		const PgraftEvidence *evidence = &document->history[i].evidence;
 
 		out = put_u8(put_u8(out, evidence->is_recorded), evidence->is_retry);
+		out = put_u8(out, evidence->is_drained);
 		out = put_u32(put_u32(out, evidence->observer), evidence->subject);
 		out = put_u32(put_u64(out, (uint64) evidence->since), evidence->timeout);
 		out = put_u8(out, (unsigned int) evidence->proof);
@@ -198,6 +232,7 @@ pgraft_ha_take_evidence(Reader *reader, PgraftHaDocument *document)
 
 		evidence->is_recorded = take_u8(reader, 1) != 0;
 		evidence->is_retry = take_u8(reader, 1) != 0;
+		evidence->is_drained = take_u8(reader, 1) != 0;
 		evidence->observer = take_u32(reader);
 		evidence->subject = take_u32(reader);
 		evidence->since = (int64) take_u64(reader);

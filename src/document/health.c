@@ -30,6 +30,7 @@ pgraft_ha_apply_problems(PgraftHaDocument *document, const PgraftHaCommand *comm
 	if (member->id == document->primary)
 		pgraft_ha_judge_new_primary(document, &problems);
 	member->problems = problems;
+	pgraft_ha_refute_proofs(document, member);
 	return PGRAFT_HA_DONE;
 }
 

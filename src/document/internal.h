@@ -230,7 +230,7 @@ typedef struct PgraftChoice
 												 * document->members */
 } PgraftChoice;
 
-#define PGRAFT_EVIDENCE_BYTES (25 * PGRAFT_HA_HISTORY + 4 + 37 * PGRAFT_HA_CANDIDATES)
+#define PGRAFT_EVIDENCE_BYTES (26 * PGRAFT_HA_HISTORY + 4 + 37 * PGRAFT_HA_CANDIDATES)
 
 /* Fills the zeroed evidence of the epoch that the command is about to begin. */
 extern void pgraft_ha_gather_evidence(const PgraftHaDocument *document, const PgraftHaCommand *command,
@@ -241,6 +241,9 @@ extern void pgraft_ha_record_report(PgraftHaDocument *document, const PgraftHaMe
 
 /* Records the choice that the current epoch's entry has just got. */
 extern void pgraft_ha_record_choice(PgraftHaDocument *document, const PgraftChoice *choice);
+
+/* Withdraws the proofs that the member's problems contradict, for good. */
+extern void pgraft_ha_refute_proofs(PgraftHaDocument *document, const PgraftHaMember *member);
 
 /* Encode and decode the evidence of all epochs, in at most PGRAFT_EVIDENCE_BYTES. */
 extern unsigned char *pgraft_ha_put_evidence(unsigned char *out, const PgraftHaDocument *document);

@@ -104,7 +104,6 @@ static void add_outcome(Change *change, const PgraftHaEpoch *entry);
 static void add_loss(Change *change);
 static const char *describe_proof(const Change *change);
 static const char *describe_risk(const Change *change);
-static uint32 find_contradiction(const PgraftHaDocument *document);
 static void add_step(Change *change, const PgraftHaEpoch *entry, const Step *step);
 static const char *name_of(const Change *change, uint32 id);
 static const char *duration_text(int64 microseconds);
@@ -143,9 +142,14 @@ add_change(Change *change)
 	if (change->last->promoted && change->last->new_primary == 0)
 	{
 		add_evidence(change, change->last);
+		if (pgraft_epoch_accepts_loss(change->last))
+			add_loss(change);
 		return;
 	}
-	if (change->first->old_primary != 0)
+
+	/* an operator ends a primary that may be well, except in a takeover */
+	if (change->first->old_primary != 0 &&
+		(change->first->cause != PGRAFT_HA_CAUSE_OPERATOR || change->first->is_takeover))
 		add_last_sign(change);
 	for (const PgraftHaEpoch *entry = change->first; entry <= change->last; entry++)
 	{
@@ -202,11 +206,11 @@ add_evidence(Change *change, const PgraftHaEpoch *entry)
 	/* both times are from the observer's clock */
 	if (evidence->since > 0 && entry->began_at >= evidence->since)
 		step.duration = Max(entry->began_at - evidence->since, 1);
-	step.detail = entry->reason;
+	step.detail = entry->kind == PGRAFT_EPOCH_TAKEOVER ? "takeover by an operator, loss accepted" : entry->reason;
 	if (!evidence->is_recorded)
-		step.detail = psprintf("%s (the evidence is unknown: an older release began this epoch)", entry->reason);
+		step.detail = psprintf("%s (the evidence is unknown: an older release began this epoch)", step.detail);
 	else if (evidence->observer != 0 && evidence->subject != 0)
-		step.detail = psprintf("%s: %s", entry->reason, describe_observation(change, entry, &step));
+		step.detail = psprintf("%s: %s", step.detail, describe_observation(change, entry, &step));
 	if (step.timeout != 0)
 		step.detail = psprintf("%s (timeout %s)", step.detail, duration_text(step.timeout * INT64CONST(1000)));
 	if (evidence->is_retry && entry == change->first)
@@ -222,8 +226,10 @@ describe_observation(const Change *change, const PgraftHaEpoch *entry, const Ste
 	const char *subject = name_of(change, entry->evidence.subject);
 	const char *lasted = step->duration != 0 ? duration_text(step->duration) : "an unknown time";
 
-	if (entry->cause == PGRAFT_HA_CAUSE_SWITCHOVER)
+	if (entry->evidence.is_drained)
 		return psprintf("%s handed over after %s", subject, lasted);
+	if (entry->cause == PGRAFT_HA_CAUSE_SWITCHOVER)
+		return psprintf("%s was restarted before it had handed over", subject);
 	if (entry->evidence.observer == entry->evidence.subject && step->timeout == 0)
 		return psprintf("%s reported that itself", subject);
 	if (entry->evidence.observer == entry->evidence.subject)
@@ -234,8 +240,8 @@ describe_observation(const Change *change, const PgraftHaEpoch *entry, const Ste
 			if (step->duration == 0)
 				return psprintf("%s refused the connections of %s, which had not heard from it since its own start",
 								subject, observer);
-			return psprintf("%s refused the connections of %s, and had announced no shutdown; no timeout applies",
-							subject, observer);
+			return psprintf("%s refused the connections of %s, which had received no announcement of a shutdown; "
+							"no timeout applies", subject, observer);
 		case PGRAFT_HA_CAUSE_SHUTDOWN:
 			return psprintf("%s announced that to %s, and stopped answering%s", subject, observer,
 							step->timeout == 0 ? "; no timeout applies" : "");
@@ -268,7 +274,7 @@ add_reports(Change *change, const PgraftHaEpoch *entry)
 		if (candidate->epoch != entry->epoch || candidate->lsn == 0)
 			continue;
 		step.detail = psprintf("%s reported WAL of %s up to %X/%X", name_of(change, candidate->id),
-							   candidate->wal_epoch == 0 ? "its own" :
+							   candidate->wal_epoch == 0 ? "no known epoch" :
 							   psprintf("epoch " UINT64_FORMAT, candidate->wal_epoch),
 							   LSN_FORMAT_ARGS(candidate->lsn));
 		add_step(change, entry, &step);
@@ -342,10 +348,9 @@ add_loss(Change *change)
 {
 	const PgraftHaEpoch *last = change->last;
 	int			proof = last->evidence.proof;
-	uint32		witness = find_contradiction(change->document);
 	Step		step = {.event = "loss", .code = "not_proven"};
 
-	if (last->is_counted && last->lost_commits > 0)
+	if (last->is_counted)
 	{
 		step.code = "counted";
 		step.detail = psprintf("lost commits: " UINT64_FORMAT ", in " UINT64_FORMAT
@@ -365,9 +370,11 @@ add_loss(Change *change)
 		step.detail = last->kind == PGRAFT_EPOCH_FAILOVER && last->old_primary != 0 ?
 			"commits may be lost: the chosen WAL may be that of an attempt without a proof" :
 			"no loss was accepted, but the members' reports prove nothing about this kind of change";
-	else if (witness != 0)
-		step.detail = psprintf("the proof is in doubt: %s has acknowledged commits that the primary lacks",
-							   name_of(change, witness));
+	else if (proof == PGRAFT_PROOF_REFUTED)
+	{
+		step.code = "refuted";
+		step.detail = "the proof was refuted: a member had acknowledged commits that the primary lacked";
+	}
 	else
 	{
 		step.code = "none";
@@ -415,19 +422,7 @@ describe_risk(const Change *change)
 	if (last->lag > 0)
 		return psprintf("commits may be lost, %s: %s lacks at least " UINT64_FORMAT " bytes of WAL",
 						why, new, last->lag);
-	if (last->is_counted)
-		return "the old site has returned, and has counted no commits that the takeover has dropped";
 	return psprintf("commits may be lost, %s: it is unknown how much WAL %s lacks", why, new);
-}
-
-/* Returns a member that has acknowledged commits which the primary lacks, as after an untrue report, or 0. */
-static uint32
-find_contradiction(const PgraftHaDocument *document)
-{
-	for (int i = 0; i < document->n_members; i++)
-		if (document->members[i].problems.has[PGRAFT_CODE_PRIMARY_LACKS_COMMITS])
-			return document->members[i].id;
-	return 0;
 }
 
 /* Stores the step as a row. */

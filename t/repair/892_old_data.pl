@@ -235,6 +235,9 @@ sub discard
 	ok($copy && -e "$copy/global/pg_control", 'the supervisor has saved the old data');
 	is(has_row($old, 'discarded'), 0, 'the member has the data of the primary');
 	$cluster->eventually_is($new, "SELECT count(*) FROM pgraft_health WHERE code = 'primary_lacks_commits'", 0, 'the finding has ended');
+	is($cluster->query($new, "SELECT string_agg(code, ' ' ORDER BY epoch) FROM pgraft_history_steps WHERE event = 'loss'"),
+		'refuted none refuted possible refuted', 'each failover that has lost a commit stays refuted, and no other one');
+	like((pgraftctl('history', '-d', $cluster->connection($new)))[1], qr/proof refuted/, 'pgraftctl history shows that');
 	$cluster->stop_run($old, 'TERM');
 	return;
 }

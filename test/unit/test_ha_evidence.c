@@ -114,6 +114,20 @@ test_comparisons(void)
 	}
 }
 
+/* Member 2 has less WAL than member 3, and member 1 is ruled out before any comparison. */
+static void
+test_excluded_member(void)
+{
+	begin(0);
+	lose_primary(PGRAFT_HA_CAUSE_DEAD);
+	pgraft_ha_find_member(&document, 1)->fault = PGRAFT_HA_CAUSE_NO_SPACE;
+	(void) report(2, 1, 400);
+	(void) report(3, 1, 500);
+	(void) report(1, 1, 500);
+	ok(rule_of(1) == PGRAFT_RULE_FAULT && rule_of(2) == PGRAFT_RULE_WAL && rule_of(3) == PGRAFT_RULE_WAL,
+	   "a comparison explains the choice, rather than an exclusion");
+}
+
 static void
 test_failed_attempt(void)
 {
@@ -210,6 +224,93 @@ test_missing_proofs(void)
 }
 
 static void
+test_crash_while_draining(void)
+{
+	for (uint32 target = 0; target <= 2; target += 2)
+	{
+		begin(1);
+		(void) plain(PGRAFT_HA_SWITCHOVER, target);
+		(void) demoted(1, 500);
+		(void) report(2, 1, 500);
+		ok(document.primary == 2 && evidence()->proof == PGRAFT_PROOF_REPORTS,
+		   "after a crash in a switchover to %u, only the reports are a proof", target);
+	}
+	begin(1);
+	(void) plain(PGRAFT_HA_SWITCHOVER, 2);
+	(void) apply(make_drained(1, 500));
+	ok(survives_snapshot(), "a snapshot keeps that the primary has drained");
+	(void) report(2, 1, 500);
+	ok(evidence()->proof == PGRAFT_PROOF_SWITCHOVER, "a drained primary gives the proof of a switchover");
+}
+
+/* Lets members 2 and 3 replace the primary.  They report the same WAL of that epoch. */
+static void
+fail_over(uint64 wal_epoch, uint64 lsn)
+{
+	lose_primary(PGRAFT_HA_CAUSE_DEAD);
+	(void) report(2, wal_epoch, lsn);
+	(void) report(3, wal_epoch, lsn);
+}
+
+static void
+promote_chosen(uint64 lsn)
+{
+	if (promoted(document.primary, (uint32) document.epoch, lsn, document.epoch) != PGRAFT_HA_DONE)
+		abort();
+}
+
+/* Lets member 1 report that it has commits of that epoch which the primary lacks, or with 0 that it has none. */
+static void
+keep_commits(uint64 epoch)
+{
+	PgraftHaCommand command = make(PGRAFT_HA_PROBLEMS, 1);
+
+	if (epoch != 0)
+		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_PRIMARY_LACKS_COMMITS, epoch);
+	if (apply(command) != PGRAFT_HA_DONE)
+		abort();
+}
+
+static int
+proof_of(uint64 epoch)
+{
+	return pgraft_ha_find_epoch(&document, epoch)->evidence.proof;
+}
+
+static void
+test_refutation(void)
+{
+	begin(1);
+	for (uint64 epoch = 1; epoch <= 3; epoch++)
+	{
+		fail_over(epoch, 500 * epoch);
+		promote_chosen(500 * epoch);
+	}
+	keep_commits(2);
+	ok(proof_of(3) == PGRAFT_PROOF_REFUTED, "kept commits refute the proof of the epoch that has dropped them");
+	ok(proof_of(2) == PGRAFT_PROOF_REPORTS && proof_of(4) == PGRAFT_PROOF_REPORTS, "the other epochs keep theirs");
+	keep_commits(0);
+	ok(proof_of(3) == PGRAFT_PROOF_REFUTED, "the refutation outlasts the problem");
+
+	begin(1);
+	fail_over(1, 500);
+	fail_over(2, 600);
+	promote_chosen(600);
+	keep_commits(1);
+	ok(proof_of(3) == PGRAFT_PROOF_REFUTED && survives_snapshot(),
+	   "a refutation passes through the WAL of a failed attempt");
+
+	begin(1);
+	keep_commits(1);
+	fail_over(1, 500);
+	ok(proof_of(2) == PGRAFT_PROOF_REFUTED, "a problem from before the choice refutes it too");
+	lose_primary(PGRAFT_HA_CAUSE_DEAD);
+	(void) report(1, 1, 600);
+	(void) report(3, 1, 500);
+	ok(document.primary == 1 && proof_of(3) == PGRAFT_PROOF_REPORTS, "unless the member with the commits is chosen");
+}
+
+static void
 test_shutdown(void)
 {
 	begin(1);
@@ -250,9 +351,12 @@ int
 main(void)
 {
 	test_comparisons();
+	test_excluded_member();
 	test_failed_attempt();
 	test_named_members();
 	test_missing_proofs();
+	test_crash_while_draining();
+	test_refutation();
 	test_shutdown();
 	test_limit();
 	test_older_format();
