@@ -211,6 +211,9 @@ sub completes
 	is($cluster->query($_, $ROWS), '1', "member $_ has the rows of the target") for 1, 2, 3;
 	is($cluster->query(3, q{SELECT action, node_id, claimed_command, reason FROM pgraft_changes JOIN (SELECT epoch AS began_epoch FROM pgraft_history WHERE kind = 'restore') h USING (began_epoch)}),
 		'restore|3|pgraftctl restore|dropped', 'the record links the order to the epoch of the restore');
+	my (undef, $timeline) = pgraftctl('history', '-D', $data{3}, '--epoch', 'last');
+	note($timeline);
+	like($timeline, qr/reason: dropped.*WAL of no known epoch.*discarded all commits after its target/s, 'the timeline of the restore has its reason and its loss');
 	is($cluster->query(3, q{SELECT string_agg(claimed_command, ', ' ORDER BY number) FROM pgraft_changes WHERE action = 'cancel_restore'}),
 		'pgraftctl restore, pgraftctl cancel-restore', 'the record has the cancellations by people, and none by a server');
 	is(join(' ', glob("$directory/*.before-*")), '', 'no member has needed a saved copy');

@@ -60,6 +60,7 @@ sub crash
 	note(history($new, '--epoch=last'));
 	is(events(@steps), 'last_sign evidence report report chosen passed_over passed_over resumed loss scope', 'the steps of a crash');
 	is(step('evidence', @steps)->{code}, 'dead', 'a killed primary is dead');
+	like(step('evidence', @steps)->{detail}, qr/had received no announcement of a shutdown/, 'the evidence claims only what the observer knows');
 	like(step('chosen', @steps)->{detail}, qr/^node$new was chosen: it had the (lowest id|most WAL)/, 'the timeline says why that member won');
 	is(join(' ', map { $_->{node_id} } grep { ($_->{code} // '') eq 'no_report' } @steps), $old, 'and why the old primary did not');
 	is(step('resumed', @steps)->{clock}, "node$new", 'a time has the name of its clock');
@@ -138,6 +139,7 @@ sub losses
 	$cluster->query($new, "SELECT pgraft_failover($new, allow_data_loss => true)");
 	$cluster->wait_primary(not => $old);
 	claims_no_proof($new, 'a forced failover', qr/commits may be lost, as an operator has accepted/);
+	like(events(timeline($new)), qr/^request evidence /, 'its timeline begins with the request, not with a last sign of life');
 
 	$old = $cluster->wait_stable(repair => 1);
 	$cluster->query($old, "ALTER SYSTEM SET pgraft.synchronous_mode = 'async'; SELECT pg_reload_conf()");
@@ -181,6 +183,9 @@ sub old_objects
 		GRANT SELECT ON pgraft_history, pg_stat_pgraft_members TO watcher; GRANT EXECUTE ON FUNCTION pgraft_ha_history, pgraft_stat_members TO watcher');
 	like(history($primary, '-U', 'monitor'), qr/no commit lost.*kernel patch/s, 'a member of pgraft_monitor sees everything');
 	like(history($primary, '-U', 'watcher'), qr/shut down .* proof unknown/, 'a role with grants on the older views still gets the list');
+	like((pgraftctl('history', at($primary), '-U', 'watcher', "--format=$_"))[2], qr/not available.*pgraft_monitor/s, "it is warned in format $_")
+	  for qw(pretty json);
+	is((pgraftctl('history', at($primary), '-U', 'watcher', '--format=csv'))[2], '', 'but not in CSV, which lacks nothing');
 	$cluster->query($primary, "SET synchronous_commit = local; DROP EXTENSION pgraft CASCADE; CREATE EXTENSION pgraft VERSION '1.6'");
 	like(history($primary), qr/the primary was shut down .* proof unknown/, 'the list works with the objects of 1.6');
 	like(history($primary, '--epoch', 2), qr/the evidence is unknown.*writes resumed on node/s, 'so does the timeline');

@@ -143,6 +143,9 @@ sub old_site_returns
 	}
 	is($cluster->query(4, 'SELECT lost_commits FROM pgraft_history WHERE takeover'), 3, 'the history has the exact number of lost commits');
 	like((ctl_at(4, 'history', '-D', $cluster->node(4)->data_dir))[1], qr/3 commits, \d+ bytes/, 'pgraftctl history shows the loss');
+	my (undef, $timeline) = ctl_at(4, 'history', '-D', $cluster->node(4)->data_dir, '--epoch', $cluster->query(4, 'SELECT epoch FROM pgraft_history WHERE takeover'));
+	note($timeline);
+	like($timeline, qr/last known to work.*take over with node4.*takeover by an operator.*lost commits: 3, in \d+ bytes/s, 'so does the timeline of the takeover');
 	return;
 }
 

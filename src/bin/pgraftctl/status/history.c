@@ -35,7 +35,8 @@
 /* A change by a person as text.  The claims are the client's own words. */
 #define CHANGE_TEXT \
 	"concat_ws(E'\\n', concat_ws(' ', replace(c.action, '_', ' ')," \
-	" CASE WHEN c.action ~ '(switchover|failover|leadership)$' THEN 'to ' ELSE '' END" \
+	" CASE WHEN c.action ~ '(switchover|failover|leadership)$' THEN 'to '" \
+	" WHEN c.action = 'take_over' THEN 'with ' ELSE '' END" \
 	" || coalesce(c.node_name, " NAME_OF("c.node_id") ", c.node_id::text)," \
 	" '(' || c.details || ')', 'by ' || c.role_name," \
 	" CASE WHEN c.client_addr = 'local' THEN 'on ' || coalesce(c.via_node_name, 'member ' || c.via_node_id)" \
@@ -45,7 +46,7 @@
 
 static bool check_epoch(CtlOptions *options, const char *value);
 static int	run_history(CtlOptions *options);
-static bool has_explanations(PGconn *connection);
+static bool has_explanations(PGconn *connection, bool *is_denied);
 static int	explain(PGconn *connection, const CtlOptions *options, const char *sources);
 
 static const char *epoch_option = NULL;
@@ -64,10 +65,12 @@ static const char *const old_sources =
 " (1, 'evidence', h.began_at, NULL, h.cause, NULL, NULL, h.reason || ' (the evidence is unknown)'),"
 " (2, 'resumed', h.ended_at, h.new_primary, NULL, h.fork_lsn, h.duration, 'writes resumed on ' || "
 MEMBER("h.new_primary") " || '; the outage lasted ' || coalesce(round(h.duration) || ' ms', 'an unknown time')),"
-" (3, 'loss', NULL, NULL, CASE WHEN h.loss_accepted THEN 'possible' ELSE 'unknown' END, NULL, NULL,"
-" CASE WHEN h.loss_accepted THEN 'commits may be lost' ELSE 'no loss was accepted; the proof is unknown' END)"
+" (3, 'loss', NULL, NULL, CASE WHEN h.lost_commits IS NOT NULL THEN 'counted'"
+" WHEN h.loss_accepted THEN 'possible' ELSE 'unknown' END, NULL, NULL, coalesce('lost commits: ' || h.lost_commits,"
+" CASE WHEN h.loss_accepted THEN 'commits may be lost' ELSE 'no loss was accepted; the proof is unknown' END))"
 ") s (step, event, happened_at, node_id, code, lsn, duration, detail)"
-" WHERE s.step = 1 OR (h.promoted AND h.new_primary IS NOT NULL AND h.old_primary IS NOT NULL)),"
+" WHERE s.step = 1 OR (h.promoted AND h.new_primary IS NOT NULL AND h.old_primary IS NOT NULL)"
+" OR (s.step = 3 AND h.promoted AND h.loss_accepted)),"
 " changes AS (SELECT * FROM pg_catalog.json_to_recordset('[]') c (number bigint, changed_at timestamptz,"
 " epoch bigint, began_epoch bigint, action text, node_id integer, node_name text, details text, role_name text,"
 " interface text, client_addr text, via_node_id integer, via_node_name text, claimed_user text,"
@@ -87,10 +90,10 @@ static const char *const table_query =
 " " MEMBER("h.old_primary") " AS old_primary, " MEMBER("h.new_primary") " AS new_primary,"
 " CASE WHEN h.promoted THEN round(h.duration) || ' ms' WHEN h.ended_at IS NULL THEN 'in progress'"
 " ELSE 'failed' END AS duration, h.timeline, h.fork_lsn,"
-" CASE WHEN h.lost_commits IS NOT NULL THEN format('%s commits, %s bytes', h.lost_commits, h.possible_loss)"
-" WHEN h.loss_accepted THEN coalesce('at least ' || nullif(h.possible_loss, 0) || ' bytes', 'unknown amount')"
-" ELSE CASE " LOSS_CODE " WHEN 'none' THEN 'no commit lost' WHEN 'unknown' THEN 'proof unknown'"
-" WHEN 'possible' THEN 'unknown amount' WHEN 'not_proven' THEN 'not proven' END END AS loss, h.cause"
+" CASE " LOSS_CODE " WHEN 'counted' THEN format('%s commits, %s bytes', h.lost_commits, h.possible_loss)"
+" WHEN 'possible' THEN coalesce('at least ' || nullif(h.possible_loss, 0) || ' bytes', 'unknown amount')"
+" WHEN 'none' THEN 'no commit lost' WHEN 'unknown' THEN 'proof unknown' WHEN 'not_proven' THEN 'not proven'"
+" WHEN 'refuted' THEN 'proof refuted' END AS loss, h.cause"
 " FROM pgraft_history h UNION ALL SELECT c.epoch, c.number, NULL, c.changed_at, " CHANGE_TEXT ","
 " NULL, NULL, NULL, NULL, NULL, NULL, NULL FROM changes c) r ORDER BY after NULLS FIRST, number";
 
@@ -156,15 +159,16 @@ run_history(CtlOptions *options)
 	bool		has_keys = options->format == CTL_JSON || options->format == CTL_YAML;
 	const char *query = options->format == CTL_PRETTY ? table_query : has_keys ? objects_query : lines_query;
 	const char *sources = new_sources;
+	bool		is_denied = false;
 	PGconn	   *connection;
 
 	if (epoch_option != NULL && only_actions)
 		return ctl_wrong_usage("--epoch and --actions cannot be used together");
 	connection = ctl_connect_to_cluster(options);
-	if (!has_explanations(connection))
+	if (!has_explanations(connection, &is_denied))
 	{
 		sources = old_sources;
-		if (epoch_option != NULL || only_actions)
+		if (epoch_option != NULL || only_actions || (is_denied && query != lines_query))
 		{
 			pg_log_warning("evidence and changes by people are not available");
 			pg_log_warning_hint("They need the role pgraft_monitor, and a newer library and extension than "
@@ -178,9 +182,12 @@ run_history(CtlOptions *options)
 	return CTL_OK;
 }
 
-/* Returns whether the SQL objects and the library are newer than 1.6, and the role may read the new views. */
+/*
+ * Returns whether the SQL objects and the library are newer than 1.6, and the role may read the new views.
+ * Sets *is_denied if only the privileges are missing.
+ */
 static bool
-has_explanations(PGconn *connection)
+has_explanations(PGconn *connection, bool *is_denied)
 {
 	const char *version = ctl_objects_version(connection);
 	PGresult   *result;
@@ -192,8 +199,8 @@ has_explanations(PGconn *connection)
 	result = ctl_try_query(connection, "SELECT (SELECT count(*) FROM pgraft_history_steps), count(*)"
 						   " FROM pgraft_changes", 0, NULL, CTL_USER_TIMEOUT);
 	state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-	is_missing = state != NULL &&
-		(strcmp(state, UNDEFINED_FUNCTION) == 0 || strcmp(state, INSUFFICIENT_PRIVILEGE) == 0);
+	*is_denied = state != NULL && strcmp(state, INSUFFICIENT_PRIVILEGE) == 0;
+	is_missing = *is_denied || (state != NULL && strcmp(state, UNDEFINED_FUNCTION) == 0);
 	PQclear(result);
 	return !is_missing;
 }
