@@ -58,6 +58,9 @@ extern void pgraft_ha_get_lineage(const PgraftHaDocument *document, PgraftLineag
  */
 extern uint64 pgraft_find_unaccepted_loss(const PgraftLineage *lineage, PgraftHaPosition acknowledged);
 
+/* Returns the value of PGRAFT_CODE_PRIMARY_LACKS_COMMITS for a member whose last commit is of that epoch. */
+extern uint64 pgraft_ha_kept_commits_value(const PgraftHaDocument *document, uint64 epoch);
+
 /* How a member's last acknowledged record compares with the source's WAL at that position. */
 typedef enum PgraftRecordComparison
 {

@@ -208,6 +208,12 @@ pgraft_find_unaccepted_loss(const PgraftLineage *lineage, PgraftHaPosition ackno
 	return loss != NULL && loss->guards_repairs ? loss->epoch : 0;
 }
 
+uint64
+pgraft_ha_kept_commits_value(const PgraftHaDocument *document, uint64 epoch)
+{
+	return document->format_version >= PGRAFT_SINCE_EVIDENCE ? Max(epoch, 1) : 1;
+}
+
 PgraftRecordComparison
 pgraft_judge_other_record(uint32 timeline, uint32 source_timeline)
 {

@@ -31,6 +31,7 @@
 
 #include "pgraft/clones.h"
 #include "pgraft/compat.h"
+#include "pgraft/floor.h"
 #include "pgraft/ha_problems.h"
 #include "pgraft/health.h"
 #include "pgraft/lost_settings.h"
@@ -42,7 +43,6 @@
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 #include "pgraft/units.h"
-#include "pgraft/version.h"
 
 #include "executor_internal.h"
 
@@ -138,8 +138,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
 	if (pgraft_ha_turn.local.kept_commits != InvalidXLogRecPtr)
 		pgraft_add_problem(problems, PGRAFT_CODE_PRIMARY_LACKS_COMMITS,
-						   document->format_version >= PGRAFT_SINCE_EVIDENCE ?
-						   Max(pgraft_ha_recorded_commit().epoch, 1) : 1);
+						   pgraft_ha_kept_commits_value(document, pgraft_ha_recorded_commit().epoch));
 	if (!pgraft_ha_can_record_position())
 		pgraft_add_problem(problems, PGRAFT_CODE_POSITION_UNWRITABLE, 1);
 	if (pgraft_ha_watch_catch_up())

@@ -13,6 +13,7 @@
 #include "pgraft/platform.h"
 
 #include "pgraft/fitness.h"
+#include "pgraft/floor.h"
 #include "pgraft/version.h"
 
 #include "ha_fixture.h"
@@ -259,14 +260,15 @@ promote_chosen(uint64 lsn)
 		abort();
 }
 
-/* Lets member 1 report that it has commits of that epoch which the primary lacks, or with 0 that it has none. */
+/* Lets member 1 report that it has commits of that epoch which the primary lacks, or none for 0. */
 static void
 keep_commits(uint64 epoch)
 {
 	PgraftHaCommand command = make(PGRAFT_HA_PROBLEMS, 1);
 
 	if (epoch != 0)
-		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_PRIMARY_LACKS_COMMITS, epoch);
+		pgraft_add_problem(&command.as.problems, PGRAFT_CODE_PRIMARY_LACKS_COMMITS,
+						   pgraft_ha_kept_commits_value(&document, epoch));
 	if (apply(command) != PGRAFT_HA_DONE)
 		abort();
 }
@@ -341,6 +343,7 @@ test_older_format(void)
 	lose_primary(PGRAFT_HA_CAUSE_DEAD);
 	(void) report(2, 1, 500);
 	ok(!evidence()->is_recorded && survives_snapshot(), "the format before has no evidence");
+	is_u64(pgraft_ha_kept_commits_value(&document, 7), 1, "its reports of kept commits name no epoch");
 	pgraft_ha_document_set_format_version(&document, PGRAFT_SINCE_EVIDENCE);
 	(void) report(3, 1, 500);
 	ok(document.n_candidates == 0 && evidence()->proof == PGRAFT_PROOF_UNKNOWN,
