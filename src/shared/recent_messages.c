@@ -220,7 +220,7 @@ describe(PgraftMessage *message, const ErrorData *error, bool is_own)
 }
 
 /*
- * Appends a format with its arguments left out.  Only the decimal numbers before its first other argument
+ * Appends a format with its arguments left out.  Only the numbers before its first other argument
  * are taken from the text, which may be empty.
  */
 static void
@@ -236,7 +236,8 @@ append_without_strings(PgraftMessage *message, const char *format, const char *t
 		if (*format == '\0')
 			return;
 		format += 1 + strspn(format + 1, "-+.*0123456789hlz");
-		length = *format == 'd' || *format == 'u' ? strspn(text, "-0123456789") : 0;
+		length = *format == 'd' || *format == 'u' ? strspn(text, "-0123456789") :
+			*format == 'X' ? strspn(text, "0123456789ABCDEF") : 0;
 		if (length > 0)
 			append(message, text, length);
 		else

@@ -193,7 +193,7 @@ static void
 write_index(CtlReport *report, PQExpBuffer index, int n_answers)
 {
 	if (report->n_unused_hosts > 0)
-		appendPQExpBuffer(report->lacks, "%d of the given or recorded hosts: no member answers there.\n", report->n_unused_hosts);
+		appendPQExpBuffer(report->lacks, "An answer from %d of the given or recorded hosts, which may be those of the missing members.\n", report->n_unused_hosts);
 	appendPQExpBuffer(index, "Report on cluster \"%s\", written at %s by pgraftctl " PGRAFT_VERSION ".\n"
 					  "%d of %d known members answered.  Each directory has one member's own view.\n\n== members\n",
 					  report->cluster != NULL ? report->cluster : "", utc_text("%Y-%m-%d %H:%M:%S UTC"), n_answers, report->n_members);
