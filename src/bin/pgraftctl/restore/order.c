@@ -194,13 +194,18 @@ PgraftOrderState
 ctl_withdraw_order(void)
 {
 	CtlWait		wait = ctl_begin_wait("the cluster to cancel the restore", CTL_SECONDS(WITHDRAW_SECONDS), CTL_SLOW_POLL_MS);
-	PgraftOrderState state = outcome;
+	PgraftOrderState state;
 
 	if (lock_fd < 0 || outcome == PGRAFT_ORDER_CARRIED_OUT)
 		return outcome;
 	handle_hangups(SIG_IGN);
 	ctl_end_requested = false;
 	disarm_request();
+
+	/* without the lock the server cancels too, and nobody would be on record */
+	if (outcome == PGRAFT_ORDER_NONE)
+		(void) try_cancel();
+	state = outcome;
 	close(lock_fd);
 	lock_fd = -1;
 	while (outcome == PGRAFT_ORDER_NONE && (state = try_cancel()) == PGRAFT_ORDER_STANDS &&
