@@ -438,6 +438,7 @@ run_keeper(int fd, HookRecord record, char *const *environment)
 	(void) setsid();
 	(void) PGSharedMemoryDetach();
 	pgraft_kv_history_detach();
+	pgraft_detach_messages();
 	(void) setrlimit(RLIMIT_CORE, &no_core);
 	for (i = 1; i < NSIG; i++)
 		(void) signal(i, SIG_DFL);
