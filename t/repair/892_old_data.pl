@@ -139,6 +139,8 @@ sub old_report
 	is(has_row($new, 'reported'), 1, 'the new primary has the commits up to the floor');
 	$cluster->start($primary);
 	$cluster->wait_until('the old primary keeps the last commit', sub { hint($primary) });
+	$cluster->wait_until('the old primary has reported that',
+		sub { $cluster->ask($new, "SELECT 1 FROM pgraft_health WHERE code = 'primary_lacks_commits'") });
 	succeeds([ 'rejoin', '--allow-data-loss', '--yes', '-D', $data{$primary} ], qr/Keeping its data in/, 'rejoin without a supervisor');
 	return;
 }
