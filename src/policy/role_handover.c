@@ -429,7 +429,7 @@ stop(RoleStep *step)
 	drained->serial = handover->serial;
 	drained->wal = in->wal;
 	drained->wal.lsn = handover->held_lsn;
-	drained->stopped_for = (int64) (in->now - handover->since) * 1000;
+	drained->stopped_for = (int64) Max(in->now - handover->since, 1) * 1000;	/* 0 would mean unknown */
 	pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
 }
 

@@ -71,7 +71,7 @@ sub crash
 
 	$old = $cluster->wait_stable(repair => 1);
 	kill('KILL', $cluster->worker_pid($old, 'checkpointer'));
-	$cluster->wait_until('the crash of a process begins an epoch', sub { ($cluster->ask($other, 'SELECT max(epoch) FROM pgraft_history') // 0) > $steps[0]{epoch} });
+	$cluster->wait_until('the crash of a process begins an epoch', sub { ($cluster->ask($other, 'SELECT max(epoch) FROM pgraft_history') || 0) > $steps[0]{epoch} });
 	like(step('evidence', timeline($cluster->wait_stable(repair => 1)))->{code}, qr/^(dead|restarted)$/, 'the crash of a process is no shutdown');
 	return;
 }
@@ -116,6 +116,7 @@ sub switchover
 	note(history($new), history($new, '--epoch=last'));
 	like($steps[0]{detail}, qr/^switchover to node$new by \S+ .*reason: kernel patch/s, 'the timeline of a switchover begins with its request');
 	is(step('loss', @steps)->{code}, 'none', 'a switchover is a proof');
+	is(step('last_sign', @steps)->{detail}, "the primary node$old stopped accepting writes", 'the start of its outage is known, however short the handover');
 	like(history($new), qr/silent .* switchover\ to\ node$new\ by .* kernel\ patch .* no\ commit\ lost .* pause\ by .* resume\ by/sx,
 		'the list has the changes by people in order');
 
