@@ -36,6 +36,8 @@ sub stays_flat
 {
 	my ($name) = @_;
 
+	# glibc's caches of freed blocks fragment the heap for thousands of rounds, which would look like a leak
+	local $ENV{GLIBC_TUNABLES} = 'glibc.malloc.tcache_count=0:glibc.malloc.mxfast=0';
 	supervise(2, @options);
 	my $before = memory_after(300);
 	my $growth = memory_after(1500) - $before;
