@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A switchover from a primary whose checkpointer or postmaster is stopped ends at its target.  It does not wait 10 s
-# for a fitness check that the postmaster cannot start.
+# for a fitness check that the postmaster cannot start, or for logins that it cannot answer.
 
 use strict;
 use warnings FATAL => 'all';
