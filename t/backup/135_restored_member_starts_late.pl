@@ -32,6 +32,7 @@ restore_to_before();
 $cluster->start_run($_) for 2, 3;
 $cluster->wait_primary(not => 1);
 $cluster->start_run(1);
+$cluster->wait_until('the restored server has ended its recovery and become a standby', sub { -e "$data{1}/standby.signal" });
 $cluster->wait_until('the restored server can be read', sub { ($cluster->ask(1, $has_table) // '') eq 't' });
 $cluster->wait_until('the supervisor says that the data was restored', sub { $cluster->said(1) =~ /was restored to a point in time, but no restore is ordered/ });
 is($cluster->query(1, $has_table), 't', 'the supervisor leaves the restored data as it is');

@@ -132,6 +132,9 @@ like($@, qr/^table pairs differs: on 1: 2\|.*on 2: 1\|/, 'the table with the mis
 $node->safe_psql('other', 'CREATE TABLE more (a int)');
 ok(!eval { PgraftTortureChecks::judge($lab); 1; }, 'an additional table on one member is detected');
 like($@, qr/^the list of tables differs/, 'the difference between the lists of tables is named');
+$lab->{said} = "pgraft member 1 was rolled back\n";
+ok(!eval { PgraftTortureChecks::no_rollback($lab); 1; }, 'a report of a rollback is detected');
+like($@, qr/^server 1 reports a false rollback/, 'the server that reports it is named');
 
 my $log = "$lab->{directory}/log";
 append_to_file($log, "LOG:  the data of this server is older than the WAL that it has confirmed\n");
@@ -271,6 +274,7 @@ sub ids { return (1, 2); }
 sub wait_primary { return 1; }
 sub wait_replayed { return; }
 sub node { return $node; }
+sub said { my ($self) = @_; return $self->{said} // "pgraft member 1 became leader\n"; }
 sub query { my (undef, $id, $sql) = @_; return $node->safe_psql($databases[ $id - 1 ], $sql); }
 sub ask { return query(@_); }
 sub wait_until { my (undef, undef, $condition) = @_; 1 while !$condition->(); return; }
