@@ -240,11 +240,12 @@ awaits_checks(const RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
 	const PgraftHaMember *own = pgraft_ha_known_member(document, step->in->id);
-	bool		is_unhealthy = own != NULL && own->fault != PGRAFT_HA_CAUSE_NONE;
-	raft_time	limit = Min(is_unhealthy ? HURRIED_MS : FITNESS_MS, (raft_time) (document->switchover_timeout / 3000));
+	raft_time	limit = Min(FITNESS_MS, (raft_time) (document->switchover_timeout / 3000));
 	raft_time	waited = step->in->now - step->policy->handover.since;
 	int			i;
 
+	if (own != NULL && own->fault != PGRAFT_HA_CAUSE_NONE)
+		limit = Min(limit, HURRIED_MS);
 	for (i = 0; waited < limit && i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
