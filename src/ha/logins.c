@@ -86,7 +86,7 @@ pgraft_ha_plan_logins(const PgraftHaDocument *document, bool is_new_check, raft_
 	return is_any_due;
 }
 
-/* Keeps an entry for each other data member that answers, and for no other. */
+/* Keeps an entry for each other data member that answers.  A login to a hung postmaster delays the rest. */
 static void
 forget_silent(const PgraftHaDocument *document)
 {
@@ -100,9 +100,11 @@ forget_silent(const PgraftHaDocument *document)
 	for (int i = 0; i < members.n_members; i++)
 	{
 		uint32		id = members.members[i].member.id;
+		const PgraftHaMember *member = pgraft_ha_known_member(document, id);
 		const Server *known = find_server(id);
 
-		if (id != (uint32) pgraft_node_id && pgraft_ha_known_member(document, id) != NULL &&
+		if (id != (uint32) pgraft_node_id && member != NULL &&
+			member->fault != PGRAFT_HA_CAUSE_POSTMASTER_HANGS &&
 			pgraft_member_answers(&status, &members.members[i]))
 			kept[n++] = known != NULL ? *known : (Server) {.id = id};
 	}

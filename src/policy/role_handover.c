@@ -32,8 +32,8 @@
 #define NEEDED_CHECKPOINT_MS 15000	/* the same, if commits will wait for this
 									 * server's recovery */
 #define FITNESS_MS 10000		/* longest wait for the checks of fitness */
-#define HURRIED_MS 2000			/* the same, if a standby confirms no new WAL
-								 * or this server is unhealthy */
+#define SILENT_MS 2000			/* the same, for a standby that confirms no
+								 * new WAL */
 #define CLOSE_BYTES (1024 * 1024)	/* a target that lacks less is close */
 #define FOLLOW_MS 10000			/* longest wait for a target to be ready,
 								 * after the checkpoint */
@@ -233,24 +233,20 @@ awaits_checkpoint(const RoleStep *step)
  * Returns whether the primary or a streaming member has yet to check its fitness.  One that has never
  * done so, is unhealthy, or takes too long, is judged by its last report.  A hung postmaster starts no probe.
  * A silent standby's walsender stays for a while, but it cannot become the target before it confirms new WAL.
- * The clients of an unhealthy primary cannot work meanwhile, and the logins to it may hang.
  */
 static bool
 awaits_checks(const RoleStep *step)
 {
 	const PgraftHaDocument *document = step->document;
-	const PgraftHaMember *own = pgraft_ha_known_member(document, step->in->id);
 	raft_time	limit = Min(FITNESS_MS, (raft_time) (document->switchover_timeout / 3000));
 	raft_time	waited = step->in->now - step->policy->handover.since;
 	int			i;
 
-	if (own != NULL && own->fault != PGRAFT_HA_CAUSE_NONE)
-		limit = Min(limit, HURRIED_MS);
 	for (i = 0; waited < limit && i < document->n_members; i++)
 	{
 		const PgraftHaMember *member = &document->members[i];
 
-		if (member->id != step->in->id && waited >= HURRIED_MS &&
+		if (member->id != step->in->id && waited >= SILENT_MS &&
 			progress_of(step, member)->flushed_lsn <= step->policy->handover.began_lsn)
 			continue;
 		if (member->problems.has[PGRAFT_CODE_FITNESS_CHECKED] && pgraft_ha_due_check(document, member) != 0 &&

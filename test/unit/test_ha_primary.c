@@ -12,6 +12,7 @@
 #include "pgraft/role_policy.h"
 #include "pgraft/sync_policy.h"
 #include "pgraft/task.h"
+#include "pgraft/version.h"
 
 #include "ha_fixture.h"
 #include "tap.h"
@@ -103,6 +104,43 @@ test_slow_checkpoints(void)
 	is_u64(time_to_choose(1, 0), 5000, "a switchover continues without its checkpoint");
 	is_u64(time_to_choose(2, 0), 15000, "it waits longer if commits will wait for this server's recovery");
 	is_u64(time_to_choose(1, 12000), 12000, "the checkpoint after a promotion does not use up the target's time");
+}
+
+/* Returns when a primary with this fault names a target, or else 0.  Member 3 never ends its check. */
+static raft_time
+time_to_give_up_check(int fault, bool confirms_wal)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = begin_primary();
+	PgraftRoleAction action = {0};
+	raft_time	waited;
+
+	(void) plain(PGRAFT_HA_SWITCHOVER, 0);
+	document.format_version = PGRAFT_SINCE_FITNESS;
+	document.switchover_timeout = PGRAFT_HA_SWITCHOVER_TIMEOUT;
+	document.members[0].fault = fault;
+	document.members[2].problems.has[PGRAFT_CODE_FITNESS_CHECKED] = true;
+	input.performed = 1u << PGRAFT_ROLE_CHECKPOINT;
+	input.primary.promotion_is_complete = input.primary.checkpoint_is_complete = true;
+	for (waited = 0; waited <= 3 * FOLLOW_MS; waited += STEP_MS)
+	{
+		input.now += STEP_MS;
+		input.primary.inserted_lsn = input.primary.flushed_lsn = 1000 + waited;
+		input.primary.standbys[1].flushed_lsn = input.primary.standbys[1].replayed_lsn = 1000 + waited;
+		input.primary.standbys[2].flushed_lsn = confirms_wal ? 1000 + waited : 1000;
+		pgraft_role_step(&policy, &input, &action);
+		if (action.proposes)
+			break;
+	}
+	return action.proposes && action.command.kind == PGRAFT_HA_SWITCHOVER_TARGET ? waited : 0;
+}
+
+static void
+test_hung_check(void)
+{
+	is_u64(time_to_give_up_check(PGRAFT_HA_CAUSE_NONE, true), 10000, "a switchover waits for a standby's check");
+	is_u64(time_to_give_up_check(PGRAFT_HA_CAUSE_POSTMASTER_HANGS, true), 10000, "also if the primary hangs");
+	is_u64(time_to_give_up_check(PGRAFT_HA_CAUSE_NONE, false), 2000, "but only briefly if that standby is silent");
 }
 
 /* Returns whether a switchover is aborted at once if member 2 streams and member 3 does not. */
@@ -197,6 +235,7 @@ main(void)
 {
 	test_lagging_target();
 	test_slow_checkpoints();
+	test_hung_check();
 	test_stopped_standby();
 	test_deposed_primary();
 	test_restart_after_handover();
