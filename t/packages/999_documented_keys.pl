@@ -10,12 +10,12 @@ use JSON::PP qw(decode_json);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-my @keys = sort map { s/[.]$//r } source('src/bin/pgraftctl/bundle/spec.c') =~ /^\t[{]"([\w.]+)", CTL_SPEC_/mg;
+my @keys = sort map { s/[.]$//r } source('src/bin/pgraftctl/bundle/spec_keys.c') =~ /^\t[{]"([\w.*]+)", CTL_SPEC_/mg;
 my $schema = decode_json(source('deploy/helm/pgraft/values.schema.json'));
 my @values = sort grep { $_ ne 'global' } leaves($schema, '');
 
 # "backup = none" is described in the text
-is_deeply([ sort 'backup', map { s/[.]NAME$//r } listed(source('docs/reference/cluster-file.md'), 'key') ],
+is_deeply([ sort 'backup', map { s/[.]NAME$//r =~ s/[.](?:MEMBER|SITE|APP)[.]/.*./r } listed(source('docs/reference/cluster-file.md'), 'key') ],
 	\@keys, 'the reference lists the keys of the cluster file');
 is_deeply([ sort(documented_values()) ], \@values, 'the reference lists the values of the chart');
 

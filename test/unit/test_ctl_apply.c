@@ -24,6 +24,12 @@
 #define EXAMPLE MEMBERS "application.role = shop\nproxy.address = '10.0.0.100/24'\nbackup.path = '/b'\n" \
 	"settings.work_mem = 8MB\n"
 
+#define FIVE "cluster = shop\nmembers = 'db1=10.0.0.1, db2=10.0.0.2, db3=10.0.0.3, A.b-4=10.1.0.4, db5=10.1.0.5'\n" \
+	"backup.path = /b\n"
+#define SITES FIVE "sites.east.members = 'db1, db2, db3'\nsites.West.members = 'a.b-4, db5'\n" \
+	"settings.pgraft.standby_sites = on\nsites.east.proxy.address = '10.0.0.100/24'\n"
+#define WEST_IP "sites.west.proxy.address = '10.1.0.101/24'\n"
+
 #define is_text(got, wanted, name) ok(strcmp(got, wanted) == 0, "%s", name)
 
 static CtlBundle
@@ -61,6 +67,16 @@ plan_of(const char *text, const char *member, bool with_secrets)
 		if (file->text != NULL && (with_secrets || file->group == NULL))
 			all = psprintf("%s\n%s\n%s", all, file->path, file->text);
 	return all;
+}
+
+/* Returns the connection string that this member prints for the file's last application. */
+static const char *
+connection_of(const char *text, const char *member, bool with_timeouts)
+{
+	CtlBundle	bundle = bundle_of(text, member);
+	int			n = bundle.spec->n_applications;
+
+	return ctl_plan_connection(&bundle, n > 0 ? &bundle.spec->applications[n - 1] : NULL, with_timeouts);
 }
 
 static void
@@ -330,7 +346,7 @@ static void
 test_proxy(void)
 {
 	const char *plan = plan_of(EXAMPLE, "db1", false);
-	const char *list = ctl_plan_connection(ctl_parse_spec(MEMBERS), true);
+	const char *list = connection_of(MEMBERS, "db1", true);
 
 	ok(strstr(plan, " --pool-mode session\n") != NULL, "the unit names session mode if the file names none");
 	ok(strstr(plan, "advert_int 0.5\n") != NULL, "keepalived has its default interval");
@@ -344,14 +360,112 @@ test_proxy(void)
 	ok(strstr(plan_of(MEMBERS "proxy.address = 'fd00::9/64'", "db1", false), "/64 preferred_lft 0\n") != NULL,
 	   "a virtual IPv6 address is deprecated as a source");
 	is_u64(ctl_parse_spec(EXAMPLE "proxy.advert_interval = 200")->n_mistakes, 1, "an interval in milliseconds is refused");
-	is_text(ctl_plan_connection(ctl_parse_spec(EXAMPLE), true),
+	is_text(connection_of(EXAMPLE, "db1", true),
 			"host=10.0.0.100 port=6432 dbname=shop user=shop sslmode=verify-full sslrootcert=ca.crt "
 			"keepalives_idle=1 keepalives_interval=1 keepalives_count=10", "the connection string has keepalives");
 	ok(strstr(list, "keepalives_idle=1") != NULL && strstr(list, "tcp_user_timeout=") != NULL,
 	   "a list of hosts also limits retransmissions");
-	is_text(ctl_plan_connection(ctl_parse_spec(MEMBERS "proxy.enabled = off"), false),
+	is_text(connection_of(MEMBERS "proxy.enabled = off", "db1", false),
 			"host=10.0.0.1,10.0.0.2,fd00::3 target_session_attrs=read-write sslmode=verify-full sslrootcert=ca.crt",
 			"the string for other drivers has no keepalives");
+}
+
+static void
+test_mistakes_of_names(void)
+{
+	static const char *const files[][2] = {
+		{FIVE "members.db9.learner = on", "no member \"db9\""},
+		{FIVE "members.db1.priority = 3", "unknown key"},
+		{FIVE "members..learner = on", "unknown key"},
+		{FIVE "members.db1.settings.pgraft.primary_candidate = maybe", "invalid value"},
+		{FIVE "witnesses = 'w=10.2.0.1'\nmembers.w.learner = on", "cannot be a learner"},
+		{SINGLE "witnesses = 'w=10.2.0.1'\nmembers.db1.learner = on", "all members are learners"},
+		{FIVE "sites.east.members = 'db1, db2, db3, a.b-4'", "\"db5\" has no site"},
+		{FIVE "sites.a.members = 'db1, db2, db3'\nsites.b.members = 'db5, a.b-4'", "which of them vote"},
+		{SITES "sites.north.members = ''", "is empty"},
+		{SITES "sites.north.members = db5", "already at site \"west\""},
+		{SITES "sites.north.proxy.address = '10.2.0.9/24'", "needs \"sites.north.members\""},
+		{SITES "sites.west.proxy.router_id = 7", "needs \"sites.west.proxy.address\""},
+		{SITES "sites.west.proxy.address = '10.0.0.100/16'", "has the same address"},
+		{SITES "sites.west.proxy.address = '10.1.0.5/24'", "member \"db5\" has the address"},
+		{SITES "sites.WEST.members = ' '", "already set in line 5"},
+		{SITES "proxy.enabled = off", "contradicts"},
+		{SITES "members.db5.learner = on", "the site decides"},
+		{EXAMPLE "applications.crm.role = shop", "belongs to the application in line 3"},
+		{EXAMPLE "applications.postgres.database = x", "cannot have a role of that name"},
+		{EXAMPLE "applications._x.database = x", "invalid name"},
+		{EXAMPLE "applications.report.read_only = on", "no application writes"}
+	};
+
+	for (size_t i = 0; i < lengthof(files); i++)
+	{
+		const CtlSpec *spec = ctl_parse_spec(files[i][0]);
+
+		ok(spec->n_mistakes > 0 && strstr(spec->mistakes[0].message, files[i][1]) != NULL, "the file's mistake is: %s", files[i][1]);
+	}
+	is_u64(ctl_parse_spec(SITES WEST_IP "proxy.advert_interval = 0.2\nwitnesses = 'w=10.2.0.1'")->n_mistakes, 0,
+		   "a virtual IP of a site is enough for its options, and a witness needs no site");
+}
+
+static void
+test_sites(void)
+{
+	const char *west = plan_of(SITES WEST_IP, "db5", true);
+	CtlBundle	bundle = bundle_of(SITES, "db1");
+
+	ok(strstr(west, " 10.1.0.101/24\n") != NULL && strstr(west, "virtual_router_id 101\n") != NULL &&
+	   strstr(west, "10.0.0.100") == NULL, "a machine has the virtual IP of its site");
+	ok(strstr(west, " --pool-mode session --site west\n") != NULL, "its proxy keeps readers at the site");
+	ok(strstr(west, "\n    --site west --certificates") != NULL && strstr(west, "pgraft.site = 'west'\n") != NULL,
+	   "it joins at that site, in the role that the leader chooses");
+	ok(strstr(west, "archive-push") != NULL && strstr(west, "pgraft-backup-full.timer") != NULL, "it archives and has the timers");
+	ok(strstr(plan_of(SITES, "db5", false), "keepalived") == NULL, "a site needs no virtual IP");
+	is_text(ctl_founder(bundle.spec)->name, "db1", "a cluster begins at the first site, although another has the lowest id");
+	ok(strstr(connection_of(SITES WEST_IP, "db5", true), "host=10.1.0.101,10.0.0.100 ") != NULL &&
+	   strstr(connection_of(SITES WEST_IP, "db1", true), "host=10.0.0.100,10.1.0.101 ") != NULL,
+	   "clients try the virtual IP of their own site first");
+	ok(strstr(connection_of(SITES WEST_IP, "db1", true), " connect_timeout=5 tcp_user_timeout=") != NULL,
+	   "they give up on a lost site");
+	ok(strstr(connection_of(SITES, "db1", true), "host=10.0.0.100,10.1.0.4,10.1.0.5 ") != NULL,
+	   "they use the machines of a site without a virtual IP");
+}
+
+static void
+test_single_members(void)
+{
+	const char *file = FIVE "members.A.B-4.learner = on\nmembers.db1.settings.recovery_min_apply_delay = 1h\n"
+		"members.db2.settings.pgraft.primaryCandidate = no\nMembers.DB1.Settings.Work_Mem = '1''x'\n";
+
+	ok(strstr(plan_of(file, "A.b-4", false), "\n    --role learner --certificates") != NULL, "a learner joins as one");
+	ok(strstr(plan_of(file, "db1", true), "recovery_min_apply_delay = '1h'\nwork_mem = '1''x'\n") != NULL,
+	   "a member gets its own settings");
+	ok(strstr(plan_of(file, "db3", true), CTL_OVERRIDES_FILE) == NULL, "no other member does");
+	is_text(ctl_founder(bundle_of(file, "db1").spec)->name, "db3", "a cluster begins on a member that may be the primary");
+}
+
+static void
+test_applications(void)
+{
+	const char *file = EXAMPLE "applications.CRM.networks = '10.5.0.0/16'\napplications.crm-ro.database = crm\n"
+		"applications.crm-ro.readOnly = on\napplications.crm-ro.role = 'a b'\n";
+	CtlBundle	bundle = bundle_of(file, "db1");
+	const CtlApplication *all = bundle.spec->applications;
+	const char *rules = ctl_plan_rules(bundle.spec, "");
+	PQExpBuffer tar;
+
+	ok(bundle.spec->n_mistakes == 0 && bundle.spec->n_applications == 3, "named applications can stand beside the unnamed one");
+	ok(strcmp(all[1].role, "crm") == 0 && strcmp(all[1].database, "crm") == 0, "the name is the default role and database");
+	ok(strstr(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256") != NULL && strstr(rules, "\"shop\" 10.5.") == NULL,
+	   "each has rules for its own networks");
+	ok(strstr(connection_of(file, "db1", false), " port=6433 dbname=crm user='a b' ") != NULL, "a read-only one uses the readers' port");
+	bundle.parts[CTL_PART_APPLICATION_PASSWORD] = "first";
+	bundle.parts[CTL_PART_NAMED_PASSWORDS] = "crm-ro:crm:third\ncrm: second:\n";
+	tar = ctl_pack_bundle(&bundle);
+	ok(ctl_unpack_bundle(tar->data, tar->len, &bundle) == NULL && strcmp(ctl_application_password(&bundle, &all[0]), "first") == 0 &&
+	   strcmp(ctl_application_password(&bundle, &all[1]), " second:") == 0 &&
+	   strcmp(ctl_application_password(&bundle, &all[2]), "crm:third") == 0, "a bundle carries each password");
+	bundle = bundle_of(psprintf("%switnesses = 'w=10.0.0.4'", file), "w");
+	ok(ctl_application_password(&bundle, &all[1]) == NULL, "a witness gets none of them");
 }
 
 static void
@@ -454,6 +568,10 @@ main(int argc, char **argv)
 	test_restore_source();
 	test_files();
 	test_proxy();
+	test_mistakes_of_names();
+	test_sites();
+	test_single_members();
+	test_applications();
 	test_pool_mode_choice();
 	test_restore_tests();
 	test_backup_server();

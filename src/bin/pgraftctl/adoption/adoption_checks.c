@@ -27,6 +27,7 @@ static bool covers(const char *key, const char *given, const char *needed);
 static bool check_rules(const CtlSpec *spec, const CtlSurvey *survey);
 static bool check_backups(const CtlApply *apply, PGconn *connection, const CtlSurvey *survey);
 static bool check_passwords(const CtlApply *apply, PGconn *connection);
+static bool check_password(PGconn *connection, const char *role, const char *password, const char *file);
 static bool check_superuser_rules(const CtlSpec *spec, PGconn *connection);
 static bool check_as_member(const CtlApply *apply);
 static bool check_server_certificate(const CtlApply *apply, const char *certificates);
@@ -203,32 +204,30 @@ check_backups(const CtlApply *apply, PGconn *connection, const CtlSurvey *survey
 static bool
 check_passwords(const CtlApply *apply, PGconn *connection)
 {
-	const struct
-	{
-		const char *role;
-		CtlPart		part;
-		const char *file;
-	}			logins[] = {
-		{"postgres", CTL_PART_PASSWORD, "postgres.password"},
-		{"pgraft_proxy", CTL_PART_PROXY_PASSWORD, "proxy.password"},
-		{ctl_spec_get(apply->bundle.spec, "application.role"), CTL_PART_APPLICATION_PASSWORD, "application.password"}
-	};
-	bool		passed = true;
+	const CtlBundle *bundle = &apply->bundle;
+	const CtlSpec *spec = bundle->spec;
+	bool		passed = check_password(connection, "postgres", bundle->parts[CTL_PART_PASSWORD], "postgres.password");
 
 	apply->facts->had_password = ctl_verifier_of(connection, "postgres")[0] != '\0';
-	for (size_t i = 0; i < lengthof(logins); i++)
-	{
-		const char *password = apply->bundle.parts[logins[i].part];
-
-		if (password == NULL || !ctl_has_other_password(connection, logins[i].role, password))
-			continue;
-		passed = ctl_fail("role \"%s\" has a password, and the bundle would replace it", logins[i].role);
-		pg_log_error_hint("Write that password into \"%s\" in the secrets directory, and create new bundles.", logins[i].file);
-		if (strncmp(ctl_verifier_of(connection, logins[i].role), "md5", strlen("md5")) == 0)
-			pg_log_error_hint("Members cannot use its MD5 hash, so also enter it again in: sudo -u postgres psql -c \"SET password_encryption = 'scram-sha-256'\" -c %s",
-							  ctl_shell_word(psprintf("\\password %s", ctl_quote_name(logins[i].role))));
-	}
+	passed &= check_password(connection, "pgraft_proxy", bundle->parts[CTL_PART_PROXY_PASSWORD], "proxy.password");
+	foreach_application(one, spec)
+		passed &= check_password(connection, one->role, ctl_application_password(bundle, one),
+								 one->password_file);
 	return passed;
+}
+
+/* Checks one role against its password from that file, which may be NULL. */
+static bool
+check_password(PGconn *connection, const char *role, const char *password, const char *file)
+{
+	if (password == NULL || !ctl_has_other_password(connection, role, password))
+		return true;
+	pg_log_error("role \"%s\" has a password, and the bundle would replace it", role);
+	pg_log_error_hint("Write that password into \"%s\" in the secrets directory, and create new bundles.", file);
+	if (strncmp(ctl_verifier_of(connection, role), "md5", strlen("md5")) == 0)
+		pg_log_error_hint("Members cannot use its MD5 hash, so also enter it again in: sudo -u postgres psql -c \"SET password_encryption = 'scram-sha-256'\" -c %s",
+						  ctl_shell_word(psprintf("\\password %s", ctl_quote_name(role))));
+	return false;
 }
 
 /*

@@ -342,7 +342,8 @@ set_up_member(const CtlApply *apply)
 	if (is_new)
 		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));
 	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) &&
-		ctl_as_postgres(ctl_apply_archiver_guard, apply) && ctl_apply_component(apply, CTL_MEMBER);
+		ctl_as_postgres(ctl_apply_archiver_guard, apply) && ctl_include_own_settings(apply) &&
+		ctl_apply_component(apply, CTL_MEMBER);
 }
 
 static bool
@@ -353,6 +354,8 @@ provide_database(const CtlApply *apply)
 		  ctl_as_postgres(ctl_check_unused, apply) && ctl_disable_unit(apply, CTL_DEBIAN_UNIT) &&
 		  ctl_as_postgres(ctl_clear_database, apply) &&
 		  (!ctl_founds_from_backup(apply) || ctl_restore_database(apply))))
+		return false;
+	if (apply->facts->database == CTL_DATABASE_JOINING && !ctl_as_postgres(ctl_await_standby_sites, apply))
 		return false;
 	if (!ctl_apply_tuning(apply))
 		return false;

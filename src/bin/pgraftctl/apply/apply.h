@@ -74,6 +74,28 @@ extern bool ctl_call_roll(const CtlApply *apply);
 /* Answers the other machines until it is terminated. */
 extern bool ctl_answer_roll(const CtlApply *apply);
 
+/* ---- member_roles.c ---- */
+
+/* Makes postgresql.conf include this member's own settings.  Unlike the others, it runs as root. */
+extern bool ctl_include_own_settings(const CtlApply *apply);
+
+/* Checks that the bundle does not move this member to another site while sites decide the votes. */
+extern bool ctl_check_site(const CtlApply *apply, PGconn *primary);
+
+/* Waits until the cluster has the standby sites of the bundle, so that this machine can join. */
+extern bool ctl_await_standby_sites(const CtlApply *apply);
+
+/* Demotes the members that the file calls learners, and promotes those that it no longer does. */
+extern void ctl_apply_learners(const CtlApply *apply, PGconn *primary);
+
+/* ---- applications.c ---- */
+
+/* Checks that the applications fit the roles that exist.  Reports all that do not. */
+extern bool ctl_check_applications(const CtlApply *apply, PGconn *primary);
+
+/* Creates their roles and databases, and sets their passwords and privileges.  Exits if that fails. */
+extern void ctl_apply_applications(const CtlApply *apply, PGconn *primary);
+
 /* ---- cluster_steps.c ---- */
 
 /* Checks that the bundle fits the cluster, if a primary answers. */

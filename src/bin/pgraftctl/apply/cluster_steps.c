@@ -23,7 +23,6 @@
 
 static bool check_bundle(const CtlApply *apply, PGconn *primary);
 static bool check_fixed(const CtlSpec *spec, const char *key, const char *present);
-static bool check_application(const CtlApply *apply, PGconn *primary);
 static void apply_roles(const CtlApply *apply, PGconn *primary);
 static void apply_settings(const CtlApply *apply, PGconn *primary);
 static bool require_restart(PGconn *primary, const CtlSettings *changes);
@@ -61,7 +60,8 @@ check_bundle(const CtlApply *apply, PGconn *primary)
 		return fits;
 	fits &= check_fixed(spec, "locale", ctl_ask(primary, "SELECT datcollate FROM pg_database WHERE datname = 'template0'", NULL));
 	fits &= check_fixed(spec, "data_checksums", ctl_ask(primary, "SHOW data_checksums", NULL));
-	fits &= check_application(apply, primary);
+	fits &= ctl_check_applications(apply, primary);
+	fits &= ctl_check_site(apply, primary);
 	(void) ctl_postpone_unloaded(&shared, primary, &settings);
 	fits &= settings.n == 0 || ctl_check_settings(primary, &settings, NULL) == CTL_OK;
 	return fits;
@@ -75,21 +75,6 @@ check_fixed(const CtlSpec *spec, const char *key, const char *present)
 		return true;
 	pg_log_error("\"%s\" cannot be changed in an existing cluster", key);
 	pg_log_error_hint("In the cluster file, write: %s = '%s'", key, present);
-	return false;
-}
-
-/* Refuses an application role whose password somebody else has set. */
-static bool
-check_application(const CtlApply *apply, PGconn *primary)
-{
-	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
-
-	if (role == NULL ||
-		!ctl_has_other_password(primary, role, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]) ||
-		strcmp(ctl_stored(primary, CTL_OWNED_ROLE_KEY), role) == 0)
-		return true;
-	pg_log_error("role \"%s\" already has a password, and the bundle's would lock its clients out", role);
-	pg_log_error_hint("Write its password into \"application.password\" in the secrets directory, and create new bundles.");
 	return false;
 }
 
@@ -113,6 +98,7 @@ ctl_apply_cluster(const CtlApply *apply)
 	primary = ctl_await_primary(apply, NULL);
 	ctl_prepare_backups(apply, primary);
 	apply_settings(apply, primary);
+	ctl_apply_learners(apply, primary);
 	if (ctl_staged_dump(apply->facts->data_directory) != CTL_DUMP_NOT_STAGED)
 		primary = ctl_apply_dump(&shared, primary);
 
@@ -124,21 +110,16 @@ ctl_apply_cluster(const CtlApply *apply)
 	return apply_rules(apply, primary);
 }
 
-/* Creates the application's role and database, and sets all passwords.  Exits if that fails. */
+/* Creates the applications' roles and databases, and sets all passwords.  Exits if that fails. */
 static void
 apply_roles(const CtlApply *apply, PGconn *primary)
 {
 	const CtlBundle *bundle = &apply->bundle;
-	const char *role = ctl_spec_get(bundle->spec, "application.role");
 
 	ctl_apply_role(apply->options, primary, "postgres", bundle->parts[CTL_PART_PASSWORD], CTL_SCRAM);
 	if (ctl_has_component(bundle, CTL_PROXY))
 		ctl_apply_role(apply->options, primary, "pgraft_proxy", bundle->parts[CTL_PART_PROXY_PASSWORD], CTL_SCRAM);
-	(void) ctl_store(apply->options, primary, CTL_OWNED_ROLE_KEY, role != NULL ? role : "");
-	if (role == NULL)
-		return;
-	ctl_apply_role(apply->options, primary, role, bundle->parts[CTL_PART_APPLICATION_PASSWORD], CTL_SCRAM);
-	ctl_apply_database(apply->options, primary, ctl_spec_database(bundle->spec), role);
+	ctl_apply_applications(apply, primary);
 }
 
 /* Applies the file's settings, and records their names in the store.  Exits if that fails. */

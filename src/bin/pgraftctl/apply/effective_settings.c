@@ -28,6 +28,7 @@
 	" UNION ALL (SELECT setting, sourcefile, sourceline, seqno FROM pg_file_settings WHERE lower(name) = lower($1))" \
 	" ORDER BY 4 DESC NULLS FIRST LIMIT 1"
 
+#define MOVE_INCLUDE "Move the line that includes \"" CTL_OVERRIDES_FILE "\" to the end of postgresql.conf, and reload."
 #define AUTO_CONF "/postgresql.auto.conf"
 
 static bool check_file(const CtlApply *apply, PGconn *connection, const char *path);
@@ -41,6 +42,7 @@ bool
 ctl_check_effective_settings(const CtlApply *apply)
 {
 	CtlSettings shared = ctl_shared_of(apply).settings;
+	CtlSettings own = ctl_own_settings(&apply->bundle);
 	PGconn	   *connection = ctl_connect_to_own(apply->facts->data_directory);
 	const char *stored = ctl_read_or_empty(ctl_paths(apply->facts->data_directory)->cluster_conf);
 	bool		works;
@@ -49,11 +51,12 @@ ctl_check_effective_settings(const CtlApply *apply)
 		return ctl_report_item(CTL_ITEM_SKIPPED, "settings in effect", "unknown, because this member does not answer");
 	works = check_file(apply, connection, CTL_ARCHIVING_CONFIGURATION);
 	works &= check_file(apply, connection, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-defaults.conf");
+	works &= check_file(apply, connection, CTL_OWN_CONFIGURATION);
 	for (int i = 0; i < shared.n && !apply->facts->is_outdated; i++)
 	{
 		const char *present = ctl_conf_get(stored, shared.names[i]);
 
-		if (present != NULL)
+		if (present != NULL && ctl_find_setting(&own, shared.names[i]) < 0)
 			works &= check_setting(apply, connection, shared.names[i], present);
 	}
 	PQfinish(connection);
@@ -76,7 +79,8 @@ check_file(const CtlApply *apply, PGconn *connection, const char *path)
 	{
 		const char *name = line.name != NULL ? pnstrdup(line.name, line.name_length) : NULL;
 
-		if (name != NULL && ctl_spec_get(apply->bundle.spec, psprintf("settings.%s", name)) == NULL)
+		if (name != NULL && (strcmp(path, CTL_OWN_CONFIGURATION) == 0 ||
+							 ctl_spec_get_for(apply->bundle.spec, apply->bundle.self, psprintf("settings.%s", name)) == NULL))
 			works &= check_setting(apply, connection, name, ctl_conf_value(&line));
 	}
 	return (strcmp(path, CTL_ARCHIVING_CONFIGURATION) != 0 || check_setting(apply, connection, "archive_library", "")) &&
@@ -90,6 +94,8 @@ check_setting(const CtlApply *apply, PGconn *connection, const char *name, const
 	PGresult   *row = ctl_read(connection, READ_SETTING, 1, &name, CTL_OR_EXIT);
 	bool		is_set = PQntuples(row) > 0;
 	const char *value = is_set ? PQgetvalue(row, 0, 0) : "";
+	CtlSettings own = ctl_own_settings(&apply->bundle);
+	bool		is_own = ctl_find_setting(&own, name) >= 0;
 	const char *cause;
 
 	if (strcmp(value, wanted) == 0 || is_equivalent(apply, name, value))
@@ -106,8 +112,8 @@ check_setting(const CtlApply *apply, PGconn *connection, const char *name, const
 	}
 
 	/* the cluster may choose other values than the defaults */
-	return (is_set && is_shared_file(apply, PQgetvalue(row, 0, 1))) ||
-		ctl_report_item(CTL_ITEM_PENDING, psprintf("setting %s", name), psprintf("%s.  %s", cause, cure_of(apply, name, row)));
+	return (is_set && is_shared_file(apply, PQgetvalue(row, 0, 1)) && !is_own) ||
+		ctl_report_item(CTL_ITEM_PENDING, psprintf("setting %s", name), psprintf("%s.  %s", cause, is_own && (!is_set || is_shared_file(apply, PQgetvalue(row, 0, 1))) ? MOVE_INCLUDE : cure_of(apply, name, row)));
 }
 
 /* Returns whether a command does the same as that of "apply".  Adoptions and restores leave such ones. */

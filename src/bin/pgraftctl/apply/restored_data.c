@@ -52,17 +52,18 @@ ctl_configure_recovery(const CtlApply *apply, const char *directory)
 void
 ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection)
 {
-	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
+	const CtlSpec *spec = apply->bundle.spec;
 
 	ctl_revoke_member_logins(connection);
 	if (apply->intent == CTL_MAY_COPY)
 		separate_copy(apply, connection);
-	else if (role != NULL &&
-			 ctl_has_other_password(connection, role, apply->bundle.parts[CTL_PART_APPLICATION_PASSWORD]))
+	foreach_application(one, spec)
 	{
-		pg_log_warning("role \"%s\" gets the password of the bundle, which is not the one in the backup", role);
-		pg_log_warning_hint("Give the applications \"application.password\" from the secrets directory.");
-		PQclear(ctl_query(connection, "UPDATE pg_authid SET rolpassword = NULL WHERE rolname = $1", 1, &role, CTL_OR_EXIT));
+		if (!ctl_has_other_password(connection, one->role, ctl_application_password(&apply->bundle, one)))
+			continue;
+		pg_log_warning("role \"%s\" gets the password of the bundle, which is not the one in the backup", one->role);
+		pg_log_warning_hint("Give the applications \"%s\" from the secrets directory.", one->password_file);
+		PQclear(ctl_query(connection, "UPDATE pg_authid SET rolpassword = NULL WHERE rolname = $1", 1, &one->role, CTL_OR_EXIT));
 	}
 }
 
@@ -70,21 +71,26 @@ ctl_adapt_catalogs(const CtlApply *apply, PGconn *connection)
 static void
 separate_copy(const CtlApply *apply, PGconn *connection)
 {
-	const char *role = ctl_spec_get(apply->bundle.spec, "application.role");
+	const CtlSpec *spec = apply->bundle.spec;
+	const char *roles = "";
 	const char *const *parts = apply->bundle.parts;
 	bool		is_separate = check_new_password(connection, "postgres", parts[CTL_PART_PASSWORD]);
 	const char *names = ctl_detach_subscriptions(connection);
 
 	is_separate &= check_new_password(connection, "pgraft_proxy", parts[CTL_PART_PROXY_PASSWORD]);
-	role = role != NULL ? role : "";
-	is_separate &= check_new_password(connection, role, parts[CTL_PART_APPLICATION_PASSWORD]);
+	foreach_application(one, spec)
+	{
+		is_separate &= check_new_password(connection, one->role,
+										  ctl_application_password(&apply->bundle, one));
+		roles = psprintf("%s%s\n", roles, one->role);
+	}
 	ctl_exit_unless(is_separate);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "subscriptions", psprintf("disabled %.1000s", names));
 	names = ctl_isolate_databases(connection);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "isolation", psprintf("disabled %.1000s.  " CTL_CONNECT_COPY_HINT, names));
-	names = ctl_remove_passwords(connection, role);
+	names = ctl_remove_passwords(connection, roles);
 	if (names != NULL)
 		(void) ctl_report_item(CTL_ITEM_CHANGED, "passwords", psprintf("removed from %.1000s", names));
 }

@@ -26,7 +26,7 @@
 
 static bool tune_server(const CtlApply *apply);
 static bool wants_tuning(const CtlApply *apply);
-static const char *describe(const CtlSpec *spec, const char *text);
+static const char *describe(const CtlBundle *bundle, const char *text);
 static bool tune_backups(const CtlApply *apply);
 static int	count_processors(void);
 
@@ -59,7 +59,7 @@ tune_server(const CtlApply *apply)
 			return false;
 	}
 	return ctl_report_item(is_new ? CTL_ITEM_CHANGED : CTL_ITEM_UNCHANGED, "defaults for this machine",
-						   describe(apply->bundle.spec, text));
+						   describe(&apply->bundle, text));
 }
 
 /* Returns whether this machine is new, and either creates the cluster or joins a tuned one. */
@@ -82,13 +82,13 @@ wants_tuning(const CtlApply *apply)
 
 /* Returns the settings in one line, without those that the cluster file overrides. */
 static const char *
-describe(const CtlSpec *spec, const char *text)
+describe(const CtlBundle *bundle, const char *text)
 {
 	PQExpBuffer list = createPQExpBuffer();
 	CtlConfLine line = {0};
 
 	while (ctl_conf_next(text, &line))
-		if (line.name != NULL && ctl_spec_get(spec, psprintf("settings.%s", ctl_conf_name(&line))) == NULL)
+		if (line.name != NULL && ctl_spec_get_for(bundle->spec, bundle->self, psprintf("settings.%s", ctl_conf_name(&line))) == NULL)
 			appendPQExpBuffer(list, "%s%s = %s", list->len > 0 ? ", " : "", ctl_conf_name(&line), ctl_conf_value(&line));
 	return list->data;
 }

@@ -22,9 +22,12 @@
 
 static int	run_bundle(CtlOptions *options);
 static const char *read_manifest(const char *directory);
+static bool check_secret(const char *directory, const char *name, CtlPart part);
+static void warn_of_few_voters(const CtlSpec *spec);
 static bool provide_certificates(const CtlSpec *spec, const char *directory);
 static void write_bundles(CtlSpec *spec, const char *text, const char *directory, const char *old_manifest);
-static const char *provide_secret(const char *directory, const CtlMachine *machine, CtlPart part);
+static const char *provide_part(const char *directory, const CtlBundle *bundle, CtlPart part);
+static const char *provide_secret(const char *path, CtlPart part);
 static const char *read_secret(const char *path, CtlPart part);
 static bool is_password(CtlPart part);
 
@@ -84,12 +87,13 @@ run_bundle(CtlOptions *options)
 	ctl_assign_ids(spec, manifest);
 	is_valid = ctl_check_spec(spec, options->arguments[0], true);
 	for (int part = CTL_PART_CA; part < CTL_N_PARTS; part++)
-		if (ctl_exists(directory, sources[part]) && read_secret(psprintf("%s/%s", directory, sources[part]), part) == NULL)
-			is_valid = false;
+		is_valid &= sources[part] == NULL || check_secret(directory, sources[part], part);
+	for (int i = 0; i < spec->n_applications; i++)
+		is_valid &= spec->applications[i].name == NULL ||
+			check_secret(directory, spec->applications[i].password_file, CTL_PART_APPLICATION_PASSWORD);
 	ctl_exit_unless(is_valid && ctl_make_parent(directory) && ctl_make_directory(directory, 0700) &&
 					provide_certificates(spec, directory));
-	if (spec->n_machines < 3)
-		pg_log_warning("a cluster of fewer than three members cannot fail over; a witness counts as a member");
+	warn_of_few_voters(spec);
 	write_bundles(spec, text, directory, manifest);
 	return CTL_OK;
 }
@@ -110,6 +114,30 @@ read_manifest(const char *directory)
 	pg_log_error("file \"%s\", which records the members' ids, is missing, unreadable or damaged", path);
 	pg_log_error_hint("Extract it from a current bundle, or copy \"" CTL_APPLIED_MANIFEST "\" from a member.");
 	exit(CTL_FAILED);
+}
+
+/* Checks a file of the secrets directory, unless it is missing. */
+static bool
+check_secret(const char *directory, const char *name, CtlPart part)
+{
+	return !ctl_exists(directory, name) || read_secret(psprintf("%s/%s", directory, name), part) != NULL;
+}
+
+/* Warns if the cluster cannot fail over while its primary is at the first site. */
+static void
+warn_of_few_voters(const CtlSpec *spec)
+{
+	bool		is_by_site = spec->first_site != NULL && ctl_has_standby_sites(spec);
+	int			n_voters = 0;
+
+	for (const CtlMachine *machine = spec->machines; machine < spec->machines + spec->n_machines; machine++)
+		n_voters += is_by_site ? machine->is_witness ||
+			strcmp(machine->site, spec->first_site) == 0 : !machine->is_learner;
+	if (n_voters >= 3)
+		return;
+	pg_log_warning("a cluster of fewer than three members cannot fail over; a witness counts as a member");
+	if (n_voters < spec->n_machines)
+		pg_log_warning_detail("Learners and the members of a standby site do not count.");
 }
 
 static bool
@@ -137,8 +165,9 @@ provide_certificates(const CtlSpec *spec, const char *directory)
 		if (!machine->is_witness)
 			servers[n_servers++] = psprintf("%s=%s", ctl_backup_server_name(machine), machine->address);
 	}
-	if (ctl_virtual_ip(spec) != NULL)
-		front = psprintf("%s,%s", front, ctl_virtual_ip(spec));
+	for (const CtlSpecEntry *entry = spec->entries; entry < spec->entries + spec->n_entries; entry++)
+		if (entry->kind->type == CTL_SPEC_VIRTUAL_IP)
+			front = psprintf("%s,%.*s", front, (int) strcspn(entry->value, "/"), entry->value);
 	for (char **host = ctl_split_list(ctl_spec_get(spec, "proxy.host_names")); *host != NULL; host++)
 		front = psprintf("%s,%s", front, *host);
 	return ctl_provide_certificates(psprintf("%s/members", directory), members, spec->n_machines, renews_members) &&
@@ -166,7 +195,7 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 			if (part == CTL_PART_SERVER_CA ? !ctl_exists(directory, sources[part]) :
 				!ctl_needs_part(&bundles[i], part))
 				continue;
-			bundles[i].parts[part] = provide_secret(directory, &spec->machines[i], part);
+			bundles[i].parts[part] = provide_part(directory, &bundles[i], part);
 			secrets = ctl_digest(psprintf("%s%s", secrets, bundles[i].parts[part]));
 		}
 	}
@@ -199,13 +228,28 @@ write_bundles(CtlSpec *spec, const char *text, const char *directory, const char
 	pg_free(bundles);
 }
 
-/* Returns a part from the secrets directory, where it creates a missing password.  Exits if that fails. */
+/* Returns a part of a bundle from the secrets directory.  Exits if that fails. */
 static const char *
-provide_secret(const char *directory, const CtlMachine *machine, CtlPart part)
+provide_part(const char *directory, const CtlBundle *bundle, CtlPart part)
 {
-	const char *stem = part > CTL_PART_BACKUP_CA ? psprintf("backups/%s", ctl_backup_server_name(machine)) :
-		psprintf("members/%s", machine->name);
-	const char *path = psprintf("%s/%s%s", directory, sources[part][0] == '.' ? stem : "", sources[part]);
+	const CtlSpec *spec = bundle->spec;
+	const char *stem = part > CTL_PART_BACKUP_CA ? psprintf("backups/%s", ctl_backup_server_name(bundle->self)) :
+		psprintf("members/%s", bundle->self->name);
+	const char *lines = "";
+
+	if (part != CTL_PART_NAMED_PASSWORDS)
+		return provide_secret(psprintf("%s/%s%s", directory, sources[part][0] == '.' ? stem : "", sources[part]), part);
+	foreach_application(one, spec)
+		if (one->name != NULL)
+		lines = psprintf("%s%s:%s\n", lines, one->name,
+						 provide_secret(psprintf("%s/%s", directory, one->password_file), CTL_PART_APPLICATION_PASSWORD));
+	return lines;
+}
+
+/* Returns the contents of a secret's file, and creates a missing password.  Exits if that fails. */
+static const char *
+provide_secret(const char *path, CtlPart part)
+{
 	bool		is_missing = access(path, F_OK) != 0 && ctl_read_link(path) == NULL;
 	const char *text;
 

@@ -17,69 +17,6 @@
 
 extern const CtlCommand ctl_cmd_bundle;
 
-/* ---- spec.c ---- */
-
-typedef struct CtlMachine
-{
-	const char *name;
-	const char *address;
-	bool		is_witness;
-	int			id;				/* from the manifest */
-} CtlMachine;
-
-typedef struct CtlMistake
-{
-	int			line;			/* 0 = the file as a whole */
-	const char *message;
-	const char *hint;			/* or NULL */
-} CtlMistake;
-
-typedef struct CtlSpecEntry
-{
-	int			line;
-	const char *key;			/* in its standard spelling */
-	const char *value;
-} CtlSpecEntry;
-
-/* A parsed cluster file. */
-typedef struct CtlSpec
-{
-	CtlSpecEntry *entries;
-	int			n_entries;
-	int			n_keys;			/* entries that are not rules */
-	CtlMachine	machines[RAFT_MAX_MEMBERS]; /* sorted by name */
-	int			n_machines;
-	CtlMistake *mistakes;		/* sorted by line */
-	int			n_mistakes;
-} CtlSpec;
-
-/* Parses a cluster file, and collects all of its mistakes.  Prints nothing. */
-extern CtlSpec *ctl_parse_spec(const char *text);
-
-/*
- * Returns the value of a key, or else its default, or else NULL.  A Boolean is "on" or "off".  Exits if no
- * cluster file can have that key.
- */
-extern const char *ctl_spec_get(const CtlSpec *spec, const char *key);
-
-/* Returns whether a Boolean key is on. */
-extern bool ctl_spec_is_on(const CtlSpec *spec, const char *key);
-
-/* Returns whether the cluster has a backup repository. */
-extern bool ctl_spec_has_backups(const CtlSpec *spec);
-
-/* Returns the application's database, or NULL if there is no application. */
-extern const char *ctl_spec_database(const CtlSpec *spec);
-
-/* Returns the keys that begin with a prefix such as "settings.", without that prefix. */
-extern CtlSettings ctl_spec_section(const CtlSpec *spec, const char *prefix);
-
-/* Returns the machine with this name, or NULL. */
-extern const CtlMachine *ctl_find_machine(const CtlSpec *spec, const char *name);
-
-/* Records a mistake. */
-extern void ctl_add_mistake(CtlSpec *spec, int line, const char *message, const char *hint);
-
 /* ---- spec_values.c ---- */
 
 typedef enum CtlSpecType
@@ -114,6 +51,136 @@ extern const char *ctl_describe_spec_type(CtlSpecType type);
 /* Parses an IP address into 16 bytes, and returns its length in bits.  Returns 0 for any other text. */
 extern int	ctl_parse_address(const char *text, unsigned char *bytes);
 
+/* ---- spec_keys.c ---- */
+
+#define CTL_MAX_APPLICATIONS 200
+
+typedef struct CtlMachine
+{
+	const char *name;
+	const char *address;
+	const char *site;			/* or NULL */
+	bool		is_witness;
+	bool		is_learner;
+	int			id;				/* from the manifest */
+} CtlMachine;
+
+/* A login role, and the database to which it is admitted. */
+typedef struct CtlApplication
+{
+	int			line;			/* of its first key */
+	const char *name;			/* NULL for the keys "application.*" */
+	const char *role;
+	const char *database;
+	const char *networks;		/* a list, or NULL */
+	const char *password_file;	/* in the secrets directory */
+	bool		is_read_only;
+} CtlApplication;
+
+typedef struct CtlMistake
+{
+	int			line;			/* 0 = the file as a whole */
+	const char *message;
+	const char *hint;			/* or NULL */
+} CtlMistake;
+
+/* A kind of key.  A "*" stands for its subject: the name of a member, a site or an application. */
+typedef struct CtlSpecKey
+{
+	const char *name;			/* or a prefix that ends with a dot */
+	CtlSpecType type;
+	const char *by_default;
+	const char *needs;			/* another key */
+} CtlSpecKey;
+
+typedef struct CtlSpecEntry
+{
+	int			line;
+	const CtlSpecKey *kind;
+	const char *subject;		/* in lower case, or NULL */
+	const char *key;			/* in its standard spelling */
+	const char *value;
+} CtlSpecEntry;
+
+/* A parsed cluster file. */
+typedef struct CtlSpec
+{
+	CtlSpecEntry *entries;
+	int			n_entries;
+	int			n_keys;			/* entries that are not rules */
+	CtlMachine	machines[RAFT_MAX_MEMBERS]; /* sorted by name */
+	int			n_machines;
+	const char *first_site;		/* where a new cluster begins, or NULL */
+	CtlApplication applications[CTL_MAX_APPLICATIONS];
+	int			n_applications;
+	CtlMistake *mistakes;		/* sorted by line */
+	int			n_mistakes;
+} CtlSpec;
+
+#define foreach_application(one, spec) \
+	for (const CtlApplication *one = (spec)->applications; \
+		 one < (spec)->applications + (spec)->n_applications; one++)
+
+/* Returns the kind of a key as it was typed, or NULL.  Fills in the entry's kind, subject and key. */
+extern const CtlSpecKey *ctl_find_spec_key(const char *typed, CtlSpecEntry *entry);
+
+/* Returns a hint for an unknown key. */
+extern const char *ctl_suggest_spec_key(const char *name);
+
+/* Returns a key or a prefix with the subject in place of its "*", if it has one. */
+extern const char *ctl_key_of(const char *pattern, const char *subject);
+
+/* Returns the name of the setting that a line gives to all members or to one, or NULL for any other line. */
+extern const char *ctl_setting_of(const CtlSpecEntry *entry);
+
+/* Returns the first line with this key, or NULL. */
+extern const CtlSpecEntry *ctl_spec_entry(const CtlSpec *spec, const char *key);
+
+/*
+ * Returns the value of a key, or else its default, or else NULL.  A Boolean is "on" or "off".  Exits if no
+ * cluster file can have that key.
+ */
+extern const char *ctl_spec_get(const CtlSpec *spec, const char *key);
+
+/* Like ctl_spec_get(), but prefers the value for this machine, and then that for its site. */
+extern const char *ctl_spec_get_for(const CtlSpec *spec, const CtlMachine *machine, const char *key);
+
+/* Returns whether a Boolean key is on. */
+extern bool ctl_spec_is_on(const CtlSpec *spec, const char *key);
+
+/* Returns whether the cluster has a backup repository. */
+extern bool ctl_spec_has_backups(const CtlSpec *spec);
+
+/* Returns the keys that begin with a prefix such as "settings.", without that prefix. */
+extern CtlSettings ctl_spec_section(const CtlSpec *spec, const char *prefix);
+
+/* Records a mistake. */
+extern void ctl_add_mistake(CtlSpec *spec, int line, const char *message, const char *hint);
+
+/* ---- spec_members.c ---- */
+
+/* Fills in the machines from the entries, and records the mistakes. */
+extern void ctl_read_machines(CtlSpec *spec);
+
+/* Returns whether only the primary's site votes. */
+extern bool ctl_has_standby_sites(const CtlSpec *spec);
+
+/* Returns the machine with this name, or NULL. */
+extern const CtlMachine *ctl_find_machine(const CtlSpec *spec, const char *name);
+
+/* ---- spec_applications.c ---- */
+
+/* Fills in the applications from the entries, and records the mistakes. */
+extern void ctl_read_applications(CtlSpec *spec);
+
+/* Returns whether the application has this database, and is not read-only. */
+extern bool ctl_writes_to(const CtlApplication *application, const char *database);
+
+/* ---- spec.c ---- */
+
+/* Parses a cluster file, and collects all of its mistakes.  Prints nothing. */
+extern CtlSpec *ctl_parse_spec(const char *text);
+
 /* ---- spec_checks.c ---- */
 
 /*
@@ -145,6 +212,7 @@ typedef enum CtlPart
 	CTL_PART_APPLICATION_PASSWORD,
 	CTL_PART_BACKUP_SECRETS,
 	CTL_PART_SERVER_CA,			/* optional, also for a witness */
+	CTL_PART_NAMED_PASSWORDS,	/* a line "NAME:PASSWORD" for each application */
 	CTL_PART_BACKUP_CA,
 	CTL_PART_BACKUP_CERTIFICATE,
 	CTL_PART_BACKUP_KEY,
@@ -163,6 +231,9 @@ extern const char *ctl_backup_server_name(const CtlMachine *machine);
 
 /* Returns whether this machine's bundle has that part. */
 extern bool ctl_needs_part(const CtlBundle *bundle, CtlPart part);
+
+/* Returns an application's password, or NULL if the bundle lacks it, as a witness's does. */
+extern const char *ctl_application_password(const CtlBundle *bundle, const CtlApplication *application);
 
 /* Returns the bundle as a tar file.  The manifest gets the member's name and a checksum. */
 extern PQExpBuffer ctl_pack_bundle(const CtlBundle *bundle);
@@ -192,6 +263,9 @@ typedef enum CtlObjection
 
 /* Returns the SHA-256 digest of a text, in hexadecimal. */
 extern char *ctl_digest(const char *text);
+
+/* Returns a comma-separated list with the item at its end, unless it has that already. */
+extern const char *ctl_with_item(const char *list, const char *item);
 
 /* Returns a field of a manifest, or "". */
 extern const char *ctl_manifest_field(const char *manifest, const char *name);

@@ -51,6 +51,7 @@ static const char *const part_names[CTL_N_PARTS] = {
 	[CTL_PART_APPLICATION_PASSWORD] = "application.password",
 	[CTL_PART_BACKUP_SECRETS] = "backup.secrets",
 	[CTL_PART_SERVER_CA] = "server-ca.crt",
+	[CTL_PART_NAMED_PASSWORDS] = "applications.passwords",
 	[CTL_PART_BACKUP_CA] = "backup-ca.crt",
 	[CTL_PART_BACKUP_CERTIFICATE] = "backup.crt",
 	[CTL_PART_BACKUP_KEY] = "backup.key"
@@ -76,9 +77,25 @@ ctl_needs_part(const CtlBundle *bundle, CtlPart part)
 		return ctl_spec_is_on(bundle->spec, "backup.from_standby");
 	if (part == CTL_PART_APPLICATION_PASSWORD)
 		return ctl_spec_get(bundle->spec, "application.role") != NULL;
+	if (part == CTL_PART_NAMED_PASSWORDS)
+		return ctl_spec_section(bundle->spec, "applications.").n > 0;
 	if (part == CTL_PART_BACKUP_SECRETS)
 		return ctl_spec_has_backups(bundle->spec);
 	return ctl_spec_is_on(bundle->spec, "proxy.enabled");
+}
+
+const char *
+ctl_application_password(const CtlBundle *bundle, const CtlApplication *application)
+{
+	const char *lines = bundle->parts[CTL_PART_NAMED_PASSWORDS];
+	const char *line;
+
+	if (application->name == NULL)
+		return bundle->parts[CTL_PART_APPLICATION_PASSWORD];
+	if (lines == NULL || (line = strstr(psprintf("\n%s", lines), psprintf("\n%s:", application->name))) == NULL)
+		return NULL;
+	line = strchr(line, ':') + 1;
+	return pnstrdup(line, strcspn(line, "\n"));
 }
 
 PQExpBuffer

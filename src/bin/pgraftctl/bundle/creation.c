@@ -28,6 +28,7 @@ typedef struct Row
 } Row;
 
 static bool fits(int cell, int fact);
+static int	unsuitability(const CtlSpec *spec, const CtlMachine *machine);
 
 /* The first row that fits counts.  To a witness, each repository is unused. */
 static const Row table[] = {
@@ -71,7 +72,23 @@ ctl_founder(const CtlSpec *spec)
 	const CtlMachine *founder = NULL;
 
 	for (const CtlMachine *machine = spec->machines; machine < spec->machines + spec->n_machines; machine++)
-		if (!machine->is_witness && (founder == NULL || machine->id < founder->id))
+	{
+		int			difference = founder != NULL ?
+			unsuitability(spec, machine) - unsuitability(spec, founder) : -1;
+
+		if (!machine->is_witness && (difference < 0 || (difference == 0 && machine->id < founder->id)))
 			founder = machine;
+	}
 	return founder;
+}
+
+/* Returns how much speaks against a member as the first primary.  The weights rank the reasons. */
+static int
+unsuitability(const CtlSpec *spec, const CtlMachine *machine)
+{
+	const char *delay = ctl_spec_get_for(spec, machine, "settings.recovery_min_apply_delay");
+	bool		is_excluded = (delay != NULL && strtod(delay, NULL) > 0) ||
+		!ctl_spec_is_on(spec, ctl_key_of("members.*.settings.pgraft.primary_candidate", machine->name));
+
+	return 4 * machine->is_learner + 2 * (machine->site != spec->first_site) + is_excluded;
 }

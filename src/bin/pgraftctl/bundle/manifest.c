@@ -32,7 +32,6 @@ static char *history_entry(const char *manifest);
 static char *repository_of(const CtlSpec *spec);
 static unsigned int serial_of(const char *manifest);
 static const char *all_members(const CtlSpec *spec, const char *manifest);
-static const char *with_item(const char *list, const char *item);
 static int	position_in(const char *list, const char *item);
 
 char *
@@ -85,9 +84,9 @@ ctl_next_manifest(const char *old, const CtlSpec *spec, const char *secrets)
 	digest = ctl_digest(contents->data);
 	has_changed = strcmp(digest, ctl_manifest_field(old, "digest")) != 0;
 	for (int i = 0; i < settings.n; i++)
-		names = with_item(names, settings.names[i]);
+		names = ctl_with_item(names, settings.names[i]);
 	for (int i = 0; i < spec->n_machines; i++)
-		machines = with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
+		machines = ctl_with_item(machines, psprintf("%s=%s", spec->machines[i].name, spec->machines[i].address));
 	return psprintf("# Written by \"pgraftctl bundle\".\n"
 					"cluster = '%s'\norigin = '%s'\nserial = %u\ndigest = '%s'\nmembers = '%s'\nsettings = '%s'\nmachines = '%s'\n"
 					"repository = '%s'\n%s%s%s",
@@ -134,7 +133,7 @@ next_history(const char *old, bool has_changed)
 	const char *history = ctl_manifest_field(old, "history");
 
 	if (has_changed && old[0] != '\0')
-		history = with_item(history, history_entry(old));
+		history = ctl_with_item(history, history_entry(old));
 	return history[0] != '\0' ? ctl_conf_entry("history", history) : "";
 }
 
@@ -242,12 +241,12 @@ all_members(const CtlSpec *spec, const char *manifest)
 	const char *members = ctl_manifest_field(manifest, "members");
 
 	for (int i = 0; i < spec->n_machines; i++)
-		members = with_item(members, spec->machines[i].name);
+		members = ctl_with_item(members, spec->machines[i].name);
 	return members;
 }
 
-static const char *
-with_item(const char *list, const char *item)
+const char *
+ctl_with_item(const char *list, const char *item)
 {
 	return position_in(list, item) > 0 ? list : psprintf("%s%s%s", list, list[0] != '\0' ? "," : "", item);
 }

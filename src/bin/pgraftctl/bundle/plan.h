@@ -11,6 +11,7 @@
 #define PGRAFTCTL_PLAN_H
 
 #include "bundle/bundle.h"
+#include "datadir/datadir.h"
 #include "repository/repository.h"
 
 #define CTL_DEBIAN_CLUSTER PG_MAJORVERSION "/main"
@@ -30,6 +31,7 @@
 #define CTL_SERVER_CAS CTL_MEMBER_CERTIFICATES "/servers-ca.pem"
 #define CTL_PROXY_SECRETS CTL_APPLY_DIRECTORY "/proxy"
 #define CTL_ARCHIVING_CONFIGURATION CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-archiving.conf"
+#define CTL_OWN_CONFIGURATION CTL_DEBIAN_CONFIGURATION "/" CTL_OVERRIDES_FILE
 
 /* ---- plan_files.c ---- */
 
@@ -87,8 +89,11 @@ extern const char *ctl_server_cas(const CtlBundle *bundle);
 /* Returns the addresses of all members but the witnesses, separated by commas. */
 extern char *ctl_data_addresses(const CtlSpec *spec);
 
-/* Returns the virtual IP without its prefix length, or NULL. */
-extern char *ctl_virtual_ip(const CtlSpec *spec);
+/* Returns the virtual IP that this machine can hold, without its prefix length, or NULL. */
+extern char *ctl_virtual_ip(const CtlSpec *spec, const CtlMachine *machine);
+
+/* Returns the settings that only this machine has, its site among them. */
+extern CtlSettings ctl_own_settings(const CtlBundle *bundle);
 
 /* ---- plan_backups.c ---- */
 
@@ -112,16 +117,22 @@ extern const char *ctl_find_option_conflict(const CtlBundle *bundle, const char 
  */
 extern int	ctl_plan_restore_variables(const char *configuration, CtlSettings *variables);
 
-/* ---- plan_cluster.c ---- */
+/* ---- plan_rules.c ---- */
 
 /* Returns the rules for pg_hba.conf.  `unlisted` has the addresses of members that the file lacks. */
 extern char *ctl_plan_rules(const CtlSpec *spec, const char *unlisted);
 
+/* ---- plan_cluster.c ---- */
+
 /* Returns the superuser's lines for a password file. */
 extern char *ctl_plan_passfile(const CtlBundle *bundle);
 
-/* Returns the connection string for applications.  The timeouts and keepalives are options of libpq. */
-extern char *ctl_plan_connection(const CtlSpec *spec, bool with_timeouts);
+/*
+ * Returns the connection string for clients at this machine's site.  The application may be NULL.  The
+ * timeouts and keepalives are options of libpq.
+ */
+extern char *ctl_plan_connection(const CtlBundle *bundle, const CtlApplication *application,
+								 bool with_timeouts);
 
 /* Returns the text with these lines between two marks, in place of earlier ones or else at the top. */
 extern char *ctl_with_block(const char *text, const char *lines);
@@ -185,7 +196,7 @@ typedef enum CtlCreation
 	CTL_REFUSE_WITHOUT_OPTION
 } CtlCreation;
 
-/* Returns the only machine that may create the cluster: the data member with the lowest id. */
+/* Returns the only machine that may create the cluster: the most suitable one with the lowest id. */
 extern const CtlMachine *ctl_founder(const CtlSpec *spec);
 
 /* Decides what a machine without data does. */

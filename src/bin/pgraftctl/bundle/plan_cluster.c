@@ -12,8 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include <netinet/in.h>
-
 #include "bundle/plan.h"
 
 /* Without these, a client that awaits a result from a lost machine hangs for two hours. */
@@ -25,48 +23,7 @@
  */
 #define USER_TIMEOUT_MS "10000"
 
-static void admit_application(PQExpBuffer rules, const CtlSpec *spec, const char *sources);
-static void append_rule(PQExpBuffer rules, const char *database, const char *roles, const char *source);
-
-/* The rule for "samenet", which "init" also has, admits a new machine before the cluster knows of it. */
-char *
-ctl_plan_rules(const CtlSpec *spec, const char *unlisted)
-{
-	PQExpBuffer rules = createPQExpBuffer();
-
-	append_rule(rules, "all", "postgres", "samenet");
-	for (int i = 0; i < spec->n_machines; i++)
-		append_rule(rules, "all", "postgres,pgraft_proxy", spec->machines[i].address);
-	for (char **address = ctl_split_list(unlisted); *address != NULL; address++)
-		append_rule(rules, "all", "postgres,pgraft_proxy", *address);
-	for (int i = 0; i < spec->n_entries; i++)
-		if (strcmp(spec->entries[i].key, "hba") == 0)
-			appendPQExpBuffer(rules, "%s\n", spec->entries[i].value);
-	admit_application(rules, spec, ctl_spec_get(spec, "application.networks"));
-	if (ctl_spec_is_on(spec, "proxy.enabled"))
-		admit_application(rules, spec, psprintf("%s,%s", ctl_data_addresses(spec), unlisted));
-	return rules->data;
-}
-
-static void
-admit_application(PQExpBuffer rules, const CtlSpec *spec, const char *sources)
-{
-	const char *role = ctl_spec_get(spec, "application.role");
-
-	for (char **source = ctl_split_list(sources); role != NULL && *source != NULL; source++)
-		append_rule(rules, ctl_quote_name(ctl_spec_database(spec)), ctl_quote_name(role), *source);
-}
-
-/* Appends a rule for an address, a network or a host name. */
-static void
-append_rule(PQExpBuffer rules, const char *database, const char *roles, const char *source)
-{
-	unsigned char bytes[sizeof(struct in6_addr)];
-	int			bits = ctl_parse_address(source, bytes);
-
-	appendPQExpBuffer(rules, "hostssl %s %s %s scram-sha-256\n", database, roles,
-					  bits > 0 ? psprintf("%s/%d", source, bits) : source);
-}
+static const char *client_hosts(const CtlBundle *bundle);
 
 char *
 ctl_plan_passfile(const CtlBundle *bundle)
@@ -80,26 +37,51 @@ ctl_plan_passfile(const CtlBundle *bundle)
 }
 
 char *
-ctl_plan_connection(const CtlSpec *spec, bool with_timeouts)
+ctl_plan_connection(const CtlBundle *bundle, const CtlApplication *application, bool with_timeouts)
 {
 	PQExpBuffer text = createPQExpBuffer();
+	const char *hosts = client_hosts(bundle);
+	const char *virtual_ip = ctl_virtual_ip(bundle->spec, bundle->self);
+	bool		has_proxies = ctl_spec_is_on(bundle->spec, "proxy.enabled");
+	bool		is_read_only = application != NULL && application->is_read_only;
 
-	ctl_append_option(text, "host", ctl_virtual_ip(spec) != NULL ? ctl_virtual_ip(spec) : ctl_data_addresses(spec));
-	if (ctl_spec_is_on(spec, "proxy.enabled"))
-		ctl_append_option(text, "port", "6432");
+	ctl_append_option(text, "host", hosts);
+	if (has_proxies)
+		ctl_append_option(text, "port", is_read_only ? "6433" : "6432");
 	else
-		ctl_append_option(text, "target_session_attrs", "read-write");
-	ctl_append_option(text, "dbname", ctl_spec_database(spec));
-	ctl_append_option(text, "user", ctl_spec_get(spec, "application.role"));
+		ctl_append_option(text, "target_session_attrs", is_read_only ? "prefer-standby" : "read-write");
+	ctl_append_option(text, "dbname", application != NULL ? application->database : NULL);
+	ctl_append_option(text, "user", application != NULL ? application->role : NULL);
 	appendPQExpBufferStr(text, " sslmode=verify-full sslrootcert=ca.crt");
 	if (!with_timeouts)
 		return text->data;
 	appendPQExpBufferStr(text, " " KEEPALIVES);
-	if (!ctl_spec_is_on(spec, "proxy.enabled"))
+
+	/* a client must get past the addresses of a lost site */
+	if (!has_proxies || (bundle->spec->first_site != NULL && strchr(hosts, ',') != NULL))
 		ctl_append_option(text, "connect_timeout", "5");
-	if (ctl_virtual_ip(spec) == NULL)
+	if (virtual_ip == NULL || strcmp(virtual_ip, hosts) != 0)
 		ctl_append_option(text, "tcp_user_timeout", USER_TIMEOUT_MS);
 	return text->data;
+}
+
+/* Returns each data member's virtual IP, or else its address, once.  This machine's site comes first. */
+static const char *
+client_hosts(const CtlBundle *bundle)
+{
+	const CtlSpec *spec = bundle->spec;
+	const char *hosts = "";
+
+	for (int pass = 0; pass < 2; pass++)
+		for (const CtlMachine *machine = spec->machines; machine < spec->machines + spec->n_machines;
+			 machine++)
+		{
+			const char *virtual_ip = ctl_virtual_ip(spec, machine);
+
+			if (!machine->is_witness && (pass > 0 || machine->site == bundle->self->site))
+				hosts = ctl_with_item(hosts, virtual_ip != NULL ? virtual_ip : machine->address);
+		}
+	return hosts;
 }
 
 char *

@@ -31,12 +31,14 @@ typedef struct Source
 } Source;
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
+static const char *join_options(const CtlBundle *bundle);
+static const char *own_lines(const CtlBundle *bundle);
 static const char *backup_address(const char *address);
 static const char *backup_clients(const CtlSpec *spec);
-static const char *address_entry(const CtlSpec *spec, const CtlHost *host);
+static const char *address_entry(const CtlBundle *bundle, const CtlHost *host);
 static const char *quote_for_unit(const char *path);
 static const char *test_options(const CtlSpec *spec);
-static const char *router_id(const CtlSpec *spec);
+static const char *router_id(const CtlBundle *bundle);
 static const char *look_up(const char *name, const void *arg);
 
 static const Source sources[] = {
@@ -49,6 +51,7 @@ static const Source sources[] = {
 	{CTL_MEMBER, CTL_BACKUP_CONFIGURATION, "apply/pgbackrest.conf", CTL_PART_BACKUP_SECRETS, "postgres", CTL_NO_EFFECT},
 	{CTL_MEMBER, CTL_ARCHIVING_CONFIGURATION, "apply/archiving.conf", CTL_PART_BACKUP_SECRETS, NULL, CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, CTL_DEBIAN_CONFIGURATION "/conf.d/pgraft-defaults.conf", "apply/defaults.conf", CTL_PART_SPEC, NULL, CTL_NEEDS_RELOAD},
+	{CTL_MEMBER, CTL_OWN_CONFIGURATION, "apply/own.conf", CTL_PART_SPEC, "postgres", CTL_NEEDS_RELOAD},
 	{CTL_MEMBER, "/etc/sudoers.d/pgraft-apply", "systemd/sudoers-main", CTL_PART_SPEC, "root", CTL_NO_EFFECT},
 	{CTL_MEMBER, UNITS CTL_MEMBER_UNIT ".d/apply.conf", "apply/member-unit.conf", CTL_PART_SPEC, NULL, CTL_NO_EFFECT},
 
@@ -95,7 +98,8 @@ ctl_plan_files(const CtlBundle *bundle, const CtlHost *host)
 		files[i].path = ctl_fill_in(source->path, look_up, &values);
 		files[i].group = source->group;
 		files[i].effect = source->effect;
-		if (!ctl_has_component(bundle, source->component) || !ctl_needs_part(bundle, source->part))
+		if (!ctl_has_component(bundle, source->component) || !ctl_needs_part(bundle, source->part) ||
+			(strcmp(source->path, CTL_OWN_CONFIGURATION) == 0 && ctl_own_settings(bundle).n == 0))
 			continue;
 		if (source->part == CTL_PART_SERVER_CA ||
 			(source->part == CTL_PART_CA && source->component == CTL_PROXY))
@@ -123,6 +127,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_append_argument(proxy_options, "pool-size", ctl_spec_get(spec, "proxy.pool_size"));
 	ctl_append_argument(proxy_options, "session-port", ctl_spec_get(spec, "proxy.session_port"));
 	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));
+	ctl_append_argument(proxy_options, "site", bundle->self->site);
 	ctl_put_setting(&values, "proxy_options", proxy_options->data);
 	ctl_put_setting(&values, "cluster", ctl_spec_get(spec, "cluster"));
 	ctl_put_setting(&values, "version", PG_MAJORVERSION);
@@ -130,7 +135,8 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "name", bundle->self->name);
 	ctl_put_setting(&values, "address", bundle->self->address);
 	ctl_put_setting(&values, "members", ctl_data_addresses(spec));
-	ctl_put_setting(&values, "role", bundle->self->is_witness ? "witness" : "voter");
+	ctl_put_setting(&values, "join_options", join_options(bundle));
+	ctl_put_setting(&values, "own_settings", own_lines(bundle));
 	ctl_put_setting(&values, "restore_options",
 					has_backups ? psprintf(" --delta --with 'pgbackrest --stanza=%s --delta --type=standby restore'", stanza) : "");
 	ctl_put_setting(&values, "stanza", stanza);
@@ -144,10 +150,35 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "data_directory", host->data_directory);
 	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
 	ctl_put_setting(&values, "interface", host->interface);
-	ctl_put_setting(&values, "virtual_ip", address_entry(spec, host));
-	ctl_put_setting(&values, "router_id", router_id(spec));
+	ctl_put_setting(&values, "virtual_ip", address_entry(bundle, host));
+	ctl_put_setting(&values, "router_id", router_id(bundle));
 	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
+}
+
+/* Returns the options for the member's role and site.  With standby sites, the leader chooses the role. */
+static const char *
+join_options(const CtlBundle *bundle)
+{
+	const CtlMachine *self = bundle->self;
+	PQExpBuffer options = createPQExpBuffer();
+
+	if (self->is_witness || !ctl_has_standby_sites(bundle->spec))
+		ctl_append_argument(options, "role", self->is_witness ? "witness" : self->is_learner ? "learner" : "voter");
+	ctl_append_argument(options, "site", self->site);
+	return options->data;
+}
+
+/* Returns the machine's own settings as lines of a configuration file. */
+static const char *
+own_lines(const CtlBundle *bundle)
+{
+	CtlSettings settings = ctl_own_settings(bundle);
+	PQExpBuffer lines = createPQExpBuffer();
+
+	for (int i = 0; i < settings.n; i++)
+		appendPQExpBufferStr(lines, ctl_conf_entry(settings.names[i], settings.values[i]));
+	return ctl_trim(lines->data, lines->len);
 }
 
 /* Returns where pgBackRest's server listens.  Debian maps a machine's own name to a loopback address. */
@@ -178,9 +209,9 @@ backup_clients(const CtlSpec *spec)
  * the narrowest route.
  */
 static const char *
-address_entry(const CtlSpec *spec, const CtlHost *host)
+address_entry(const CtlBundle *bundle, const CtlHost *host)
 {
-	const char *address = ctl_spec_get(spec, "proxy.address");
+	const char *address = ctl_spec_get_for(bundle->spec, bundle->self, "proxy.address");
 	int			prefix_length;
 
 	if (address == NULL)
@@ -220,11 +251,12 @@ test_options(const CtlSpec *spec)
 
 /* Returns the VRRP router id.  By default it is the last byte of the virtual IP, so clusters differ. */
 static const char *
-router_id(const CtlSpec *spec)
+router_id(const CtlBundle *bundle)
 {
-	const char *given = ctl_spec_get(spec, "proxy.router_id");
+	const char *given = ctl_spec_get_for(bundle->spec, bundle->self, "proxy.router_id");
+	const char *virtual_ip = ctl_virtual_ip(bundle->spec, bundle->self);
 	unsigned char bytes[sizeof(struct in6_addr)];
-	int			bits = ctl_virtual_ip(spec) != NULL ? ctl_parse_address(ctl_virtual_ip(spec), bytes) : 0;
+	int			bits = virtual_ip != NULL ? ctl_parse_address(virtual_ip, bytes) : 0;
 
 	return given != NULL || bits == 0 ? given : psprintf("%d", Max(bytes[bits / BITS_PER_BYTE - 1], 1));
 }
@@ -255,7 +287,7 @@ ctl_has_component(const CtlBundle *bundle, CtlComponent component)
 	if (component == CTL_FULL_BACKUPS || component == CTL_REPOSITORY_CHECKS)
 		return ctl_needs_part(bundle, CTL_PART_BACKUP_SECRETS);
 	return !bundle->self->is_witness &&
-		ctl_spec_get(bundle->spec, component == CTL_KEEPALIVED ? "proxy.address" : "backup.incremental_schedule") != NULL;
+		ctl_spec_get_for(bundle->spec, bundle->self, component == CTL_KEEPALIVED ? "proxy.address" : "backup.incremental_schedule") != NULL;
 }
 
 const char *
@@ -278,9 +310,19 @@ ctl_data_addresses(const CtlSpec *spec)
 }
 
 char *
-ctl_virtual_ip(const CtlSpec *spec)
+ctl_virtual_ip(const CtlSpec *spec, const CtlMachine *machine)
 {
-	const char *address = ctl_spec_get(spec, "proxy.address");
+	const char *address = ctl_spec_get_for(spec, machine, "proxy.address");
 
 	return address != NULL ? pnstrdup(address, strcspn(address, "/")) : NULL;
+}
+
+CtlSettings
+ctl_own_settings(const CtlBundle *bundle)
+{
+	CtlSettings settings = ctl_spec_section(bundle->spec, ctl_key_of("members.*.settings.", bundle->self->name));
+
+	if (bundle->self->site != NULL)
+		ctl_put_setting(&settings, "pgraft.site", bundle->self->site);
+	return settings;
 }

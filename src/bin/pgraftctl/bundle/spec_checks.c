@@ -18,10 +18,9 @@
 #include "cli/cli.h"
 #include "util/spawn.h"
 
-#define PREFIX "settings."
-
 static void warn_of_standby_option(const CtlSpec *spec);
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
+static bool must_be_shared(const CtlSpec *spec, const CtlSpecEntry *entry, const CtlConfLine *line);
 static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
 static const char *suggest_setting(const char *name);
@@ -30,7 +29,7 @@ bool
 ctl_check_spec(CtlSpec *spec, const char *file_name, bool is_thorough)
 {
 	for (int i = 0; i < spec->n_entries; i++)
-		if (spec->entries[i].value != NULL && strncmp(spec->entries[i].key, PREFIX, strlen(PREFIX)) == 0)
+		if (spec->entries[i].value != NULL && ctl_setting_of(&spec->entries[i]) != NULL)
 			check_setting(spec, &spec->entries[i]);
 	warn_of_standby_option(spec);
 	if (is_thorough)
@@ -69,7 +68,8 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 {
 	static const char *const own[] = {"ssl", "include*", NULL};
 	static const char *const archiving[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
-	const char *name = entry->key + strlen(PREFIX);
+	static const char *const of_one_member[] = {"pgraft.primary_candidate", "pgraft.http_listen_addresses", "cluster_name", NULL};
+	const char *name = ctl_setting_of(entry);
 	const char *text = ctl_conf_entry(name, entry->value);
 	PgraftSettingOwner owner = pgraft_setting_owner(name, NULL);
 	CtlConfLine line = {0};
@@ -78,8 +78,16 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 	if (owner == PGRAFT_SETTING_PGRAFT || ctl_conf_is_any(&line, own) ||
 		(ctl_spec_has_backups(spec) && ctl_conf_is_any(&line, archiving)))
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because pgraft manages it", name), NULL);
-	else if (owner == PGRAFT_SETTING_MEMBER)
+	else if (ctl_conf_is(&line, "pgraft.site"))
+		ctl_add_mistake(spec, entry->line, "\"pgraft.site\" cannot be set here", "List the members of each site, as in: sites.east.members = 'db1, db2'");
+	else if (owner == PGRAFT_SETTING_MEMBER && !ctl_conf_is_any(&line, of_one_member))
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because each member has its own value", name), NULL);
+	else if (owner == PGRAFT_SETTING_MEMBER && entry->subject == NULL)
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because each member has its own value", name),
+						psprintf("Use \"members.NAME.settings.%s\".", name));
+	else if (must_be_shared(spec, entry, &line))
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" must have the same value on all members", name),
+						psprintf("Use \"settings.%s\".", name));
 	else if (ctl_conf_is(&line, "pgraft.*"))
 		check_pgraft_name(spec, entry->line, name);
 	else if (!is_refused("port", text))
@@ -90,6 +98,28 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 	else
 		ctl_add_mistake(spec, entry->line, psprintf("invalid value for \"%s\"", entry->key),
 						"PostgreSQL " PG_MAJORVERSION " refuses it.  Units are case-sensitive, as in 8GB, 64kB or 5min.");
+}
+
+/*
+ * Returns whether one member's value would change the cluster's guarantees at a failover, or keep a standby
+ * from following.  A witness gets no shared settings, so it may have any but the list of libraries.
+ */
+static bool
+must_be_shared(const CtlSpec *spec, const CtlSpecEntry *entry, const CtlConfLine *line)
+{
+	static const char *const alike[] = {
+		"max_connections", "max_locks_per_transaction", "max_prepared_transactions", "max_wal_senders",
+		"max_worker_processes", "max_replication_slots", "wal_level", "wal_log_hints", "track_commit_timestamp",
+		"synchronous_commit", "fsync", "full_page_writes", NULL
+	};
+
+	if (entry->subject == NULL || ctl_conf_is(line, "shared_preload_libraries"))
+		return entry->subject != NULL;
+	for (int i = 0; i < spec->n_machines; i++)
+		if (spec->machines[i].is_witness && pg_strcasecmp(spec->machines[i].name, entry->subject) == 0)
+			return false;
+	return ctl_conf_is_any(line, alike) ||
+		(ctl_conf_is(line, "pgraft.*") && pgraft_setting_owner(ctl_setting_of(entry), NULL) == PGRAFT_SETTING_COMMON);
 }
 
 /* Records a mistake unless pgraft has a setting of that name. */

@@ -17,10 +17,10 @@
 #include <fnmatch.h>
 #include <unistd.h>
 
+#include "pgraft/cluster_settings.h"
+
 #include "bundle/bundle.h"
 #include "util/spawn.h"
-
-#define PREFIX "settings."
 
 typedef struct Trial
 {
@@ -38,18 +38,20 @@ static bool print_mistakes(const Trial *trial, const char *option, const char *s
 
 /*
  * If the settings are refused together, they are added one at a time.  The second pass accepts a value that
- * depends on a later line.  A line break ends a statement.
+ * depends on a later line.  A member's own value is tried with the shared ones.
+ * A line break ends a statement.
  */
 static const char settings_script[] =
 "CREATE EXTENSION pgraft\n"
-"CREATE TABLE entry (line, name, value, error) AS VALUES %s\n"
+"CREATE TABLE entry (line, name, value, error, is_own) AS VALUES %s\n"
 "CREATE FUNCTION refusal(added int) RETURNS text LANGUAGE plpgsql SET exit_on_error = off"
 " AS $$DECLARE detail text; hint text; BEGIN"
-" PERFORM pgraft_check_settings(array_agg(name), array_agg(value)) FROM entry WHERE error IS NULL OR line = added;"
+" PERFORM pgraft_check_settings(array_agg(name), array_agg(value)) FROM entry WHERE line = added OR"
+" (error IS NULL AND NOT is_own AND name NOT IN (SELECT name FROM entry WHERE line = added));"
 " RETURN NULL;"
 " EXCEPTION WHEN others THEN GET STACKED DIAGNOSTICS detail = pg_exception_detail, hint = pg_exception_hint;"
 " RETURN sqlerrm || chr(9) || trim(detail || '  ' || hint); END$$\n"
-"UPDATE entry SET error = '' WHERE (SELECT refusal(0)) IS NOT NULL\n"
+"UPDATE entry SET error = '' WHERE is_own OR (SELECT refusal(0)) IS NOT NULL\n"
 "UPDATE entry SET error = refusal(line) WHERE error IS NOT NULL\n"
 "UPDATE entry SET error = refusal(line) WHERE error IS NOT NULL\n";
 
@@ -109,8 +111,9 @@ collect_entries(const CtlSpec *spec, Trial *trial)
 			appendPQExpBufferStr(trial->rules, entry->value);
 		}
 		else
-			appendPQExpBuffer(trial->settings, "%s(%d, '%s', E'%s', NULL)", trial->settings->len > 0 ? ", " : "",
-							  entry->line, entry->key + strlen(PREFIX), ctl_escape(entry->value, "'\\"));
+			appendPQExpBuffer(trial->settings, "%s(%d, '%s', E'%s', NULL, %s)", trial->settings->len > 0 ? ", " : "",
+							  entry->line, ctl_setting_of(entry), ctl_escape(entry->value, "'\\"),
+							  entry->subject != NULL ? "true" : "false");
 	}
 }
 
@@ -123,6 +126,7 @@ can_try(const CtlSpec *spec, const CtlSpecEntry *entry)
 		"*_file", "*_libraries", "*.log_directory", "*.log_filename", "*.http_ssl", "*_tablespace*",
 		"*_access_method", "*_search_config"
 	};
+	const char *name = ctl_setting_of(entry);
 
 	for (int i = 0; i < spec->n_mistakes; i++)
 		if (spec->mistakes[i].line == entry->line)
@@ -135,8 +139,8 @@ can_try(const CtlSpec *spec, const CtlSpecEntry *entry)
 	for (size_t i = 0; i < lengthof(of_members); i++)
 		if (fnmatch(of_members[i], entry->key, 0) == 0)
 			return false;
-	return fnmatch(PREFIX "pgraft.*", entry->key, 0) == 0 ||
-		(fnmatch(PREFIX "*", entry->key, 0) == 0 && fnmatch(PREFIX "*.*", entry->key, 0) != 0);
+	return name != NULL && pgraft_setting_owner(name, NULL) != PGRAFT_SETTING_MEMBER &&
+		(fnmatch("pgraft.*", name, 0) == 0 || strchr(name, '.') == NULL);
 }
 
 /* Prints the mistakes, in a child process.  A signal ends only its programs, so it always cleans up. */

@@ -155,6 +155,12 @@ extern bool ctl_has_includes(const char *data_directory);
  */
 extern char *ctl_with_includes(const char *text, const char *data_directory);
 
+/* The file beside postgresql.conf with one member's settings from a cluster file.  It is included last. */
+#define CTL_OVERRIDES_FILE "pgraft.member.conf"
+
+/* Returns the text of postgresql.conf without the include line for that file. */
+extern char *ctl_without_overrides(const char *text);
+
 /* ---- settings.c ---- */
 
 /* Returns why the configuration cannot be read now, or NULL if it can. */

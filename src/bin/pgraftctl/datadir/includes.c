@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/cluster_settings.h"
 
 #include "conf/conf.h"
@@ -29,19 +31,34 @@ ctl_has_includes(const char *data_directory)
 		ctl_conf_get(ctl_read_or_empty(ctl_member_file(data_directory)), "pgraft.node_id") != NULL;
 }
 
-/* pgraft.auto.conf comes last.  The server itself writes it, into its data directory. */
+/* pgraft.auto.conf is last but for the overrides.  The server writes it, into its data directory. */
 char *
 ctl_with_includes(const char *text, const char *data_directory)
 {
 	CtlConfiguration present = {0};
 	const char *auto_file = ctl_is_configured_outside(data_directory) ?
 		ctl_paths(data_directory)->pgraft_auto_conf : PGRAFT_AUTO_CONF;
+	const char *overrides = psprintf("%s/" CTL_OVERRIDES_FILE, ctl_parent(ctl_main_file(data_directory)));
 
 	ctl_read_configuration(data_directory, &present);
-	if (!present.includes_member || !present.includes_auto)
-		text = ctl_conf_append(text, vanished_settings(data_directory));
+	if (present.includes_member && present.includes_auto)
+		return pg_strdup(text);
+	text = ctl_conf_append(ctl_without_overrides(text), vanished_settings(data_directory));
 	text = ctl_conf_append(text, present.includes_member ? "" : ctl_conf_entry("include", "pgraft.conf"));
-	return ctl_conf_append(text, present.includes_auto ? "" : ctl_conf_entry("include_if_exists", auto_file));
+	text = ctl_conf_append(text, present.includes_auto ? "" : ctl_conf_entry("include_if_exists", auto_file));
+	return ctl_conf_append(text, access(overrides, F_OK) == 0 ? ctl_conf_entry("include_if_exists", CTL_OVERRIDES_FILE) : "");
+}
+
+char *
+ctl_without_overrides(const char *text)
+{
+	CtlConfLine line = {0};
+
+	while (ctl_conf_next(text, &line))
+		if (line.name != NULL && ctl_conf_is_include(&line) &&
+			strcmp(ctl_conf_value(&line), CTL_OVERRIDES_FILE) == 0)
+			return ctl_conf_take_back(text, &line);
+	return pg_strdup(text);
 }
 
 /*

@@ -31,7 +31,6 @@ extern const CtlCommand ctl_cmd_discard;
 #define CTL_APPLY_LOCK_KEY "pgraft/apply/lock"
 #define CTL_RESTORED_KEY "pgraft/apply/restored"	/* the last backup's time
 													 * then */
-#define CTL_OWNED_ROLE_KEY "pgraft/apply/role"
 
 /* Items of the report */
 #define CTL_SHARED_ITEMS "settings, rules and roles"

@@ -27,7 +27,7 @@
 
 static void refuse(const char *message, const char *hint);
 static const char *read_template(const char *name);
-static const char *find_interface(const CtlSpec *spec, int *prefix_length);
+static const char *find_interface(const CtlBundle *bundle, int *prefix_length);
 static int	shared_prefix(const char *address, const struct ifaddrs *interface);
 static void check_programs(const CtlBundle *bundle);
 static void check_locale(const char *name);
@@ -63,7 +63,7 @@ ctl_plan_machine(CtlApply *apply)
 
 	host.wal_directory = realpath(psprintf("%s/pg_wal", host.data_directory), wal);
 	if (ctl_has_component(&apply->bundle, CTL_KEEPALIVED))
-		host.interface = find_interface(apply->bundle.spec, &host.prefix_length);
+		host.interface = find_interface(&apply->bundle, &host.prefix_length);
 	apply->files = ctl_plan_files(&apply->bundle, &host);
 }
 
@@ -105,9 +105,11 @@ read_template(const char *name)
  * *prefix_length, which is 0 at first, as in CtlHost.
  */
 static const char *
-find_interface(const CtlSpec *spec, int *prefix_length)
+find_interface(const CtlBundle *bundle, int *prefix_length)
 {
-	const char *name = ctl_spec_get(spec, "proxy.interface");
+	const char *name = ctl_spec_get_for(bundle->spec, bundle->self, "proxy.interface");
+	const char *virtual_ip = ctl_virtual_ip(bundle->spec, bundle->self);
+	const char *prefix = bundle->self->site != NULL ? ctl_key_of("sites.*.", bundle->self->site) : "";
 	const char *found = NULL;
 	struct ifaddrs *all;
 
@@ -117,14 +119,14 @@ find_interface(const CtlSpec *spec, int *prefix_length)
 	{
 		if (name != NULL && strcmp(name, one->ifa_name) != 0)
 			continue;
-		*prefix_length = shared_prefix(ctl_virtual_ip(spec), one);
+		*prefix_length = shared_prefix(virtual_ip, one);
 		if (name != NULL || *prefix_length > 0)
 			found = pg_strdup(one->ifa_name);
 	}
 	freeifaddrs(all);
 	if (found == NULL)
-		refuse(psprintf("this machine has no interface for the virtual IP %s", ctl_virtual_ip(spec)),
-			   "Check \"proxy.address\" and \"proxy.interface\" in the cluster file.");
+		refuse(psprintf("this machine has no interface for the virtual IP %s", virtual_ip),
+			   psprintf("Check \"%sproxy.address\" and \"%sproxy.interface\" in the cluster file.", prefix, prefix));
 	return found != NULL ? found : "";
 }
 

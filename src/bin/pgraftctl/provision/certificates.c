@@ -49,6 +49,7 @@ typedef struct Pair
 	char	   *alternatives;	/* its name and these, for OpenSSL */
 	bool		is_new;			/* its files are to be written */
 	bool		is_renewed;		/* its certificate is to be replaced */
+	bool		follows_addresses;	/* it is renewed if it lacks one */
 	EVP_PKEY   *key;
 	X509	   *certificate;
 } Pair;
@@ -69,7 +70,7 @@ static char *alternative_names(const char *name, char *addresses);
 static bool prepare_ca(Pair *ca, Chain **trusted);
 static bool prepare_member(Pair *member, Pair *ca, Chain *trusted);
 static bool check_existing(Pair *member, const Pair *ca, Chain *trusted);
-static void warn_of_addresses(const Pair *member, const char *hint);
+static char **missing_addresses(const Pair *member);
 static bool load_ca_key(Pair *ca, Chain *trusted);
 static bool load_key(Pair *pair, Chain *candidates);
 static Chain *load_certificates(const char *path);
@@ -137,15 +138,15 @@ ctl_provide_certificates(const char *directory, char *const *members, int n_memb
 {
 	Pair	   *pairs = parse_arguments(directory, members, n_members);
 
-	if (pairs == NULL || !make_certificates(directory, pairs, n_members, renew))
+	if (pairs == NULL)
+		return false;
+	for (int i = 1; i <= n_members; i++)
+		pairs[i].follows_addresses = exists(pairs[0].key_path);
+	if (!make_certificates(directory, pairs, n_members, renew))
 		return false;
 	for (int i = 0; i <= n_members; i++)
-	{
 		if (pairs[i].is_new || pairs[i].is_renewed)
 			printf("%s the certificate \"%s\".\n", pairs[i].is_new ? "Created" : "Renewed", pairs[i].path);
-		else if (exists(pairs[0].key_path))
-			warn_of_addresses(&pairs[i], "If clients verify that address, run the command again with --renew.");
-	}
 	return true;
 }
 
@@ -335,10 +336,14 @@ prepare_member(Pair *member, Pair *ca, Chain *trusted)
 	}
 	else if (!member->is_new)
 	{
-		if (check_existing(member, ca, trusted))
+		if (!check_existing(member, ca, trusted))
+		{
+			pg_log_error_hint("Leave out \"%s\", or move its .crt and .key files away to get new ones.", member->name);
+			return false;
+		}
+		member->is_renewed = member->follows_addresses && missing_addresses(member)[0] != NULL;
+		if (!member->is_renewed)
 			return true;
-		pg_log_error_hint("Leave out \"%s\", or move its .crt and .key files away to get new ones.", member->name);
-		return false;
 	}
 	if (ca->key == NULL && !load_ca_key(ca, trusted))
 		return false;
@@ -376,22 +381,26 @@ report_kept(const Pair *member)
 	(void) ASN1_TIME_to_tm(X509_get0_notAfter(member->certificate), &end);
 	pg_log_info("keeping the existing certificate \"%s\", which expires on %04d-%02d-%02d, and its key", member->path,
 				end.tm_year + 1900, end.tm_mon + 1, end.tm_mday);
-	warn_of_addresses(member, psprintf("To get a new one, move it and \"%s\" away, and run the command again.", member->key_path));
+	for (char **address = missing_addresses(member); *address != NULL; address++)
+	{
+		pg_log_warning("the existing certificate \"%s\" is not valid for \"%s\"", member->path, *address);
+		pg_log_warning_hint("To get a new one, move it and \"%s\" away, and run the command again.", member->key_path);
+	}
 }
 
-static void
-warn_of_addresses(const Pair *member, const char *hint)
+/* Returns the member's addresses for which its certificate is not valid.  NULL ends the list. */
+static char **
+missing_addresses(const Pair *member)
 {
-	char	   *rest = member->addresses;
-	const char *address;
+	char	  **addresses = ctl_split_list(member->addresses);
+	int			n = 0;
 
-	while ((address = strsep(&rest, ",")) != NULL)
-		if (X509_check_ip_asc(member->certificate, address, 0) != 1 &&
-			X509_check_host(member->certificate, address, 0, 0, NULL) != 1)
-		{
-			pg_log_warning("the existing certificate \"%s\" is not valid for \"%s\"", member->path, address);
-			pg_log_warning_hint("%s", hint);
-		}
+	for (char **address = addresses; *address != NULL; address++)
+		if (X509_check_ip_asc(member->certificate, *address, 0) != 1 &&
+			X509_check_host(member->certificate, *address, 0, 0, NULL) != 1)
+			addresses[n++] = *address;
+	addresses[n] = NULL;
+	return addresses;
 }
 
 static bool

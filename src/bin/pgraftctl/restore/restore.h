@@ -207,8 +207,11 @@ extern void ctl_revoke_member_logins(PGconn *connection);
 /* Disables all subscriptions, and detaches them from their slots.  Returns their names, or NULL. */
 extern char *ctl_detach_subscriptions(PGconn *connection);
 
-/* Removes all passwords.  Returns the roles except the superuser, the proxy and `application`, or NULL. */
-extern char *ctl_remove_passwords(PGconn *connection, const char *application);
+/*
+ * Removes all passwords.  Returns the roles except the superuser, the proxy and the lines of `applications`,
+ * or NULL.
+ */
+extern char *ctl_remove_passwords(PGconn *connection, const char *applications);
 
 /* Takes the commands that act on the source's archive or poolers out of a stopped server's configuration. */
 extern bool ctl_drop_source_commands(const char *directory);

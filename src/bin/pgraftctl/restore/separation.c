@@ -36,7 +36,8 @@ static const char detach_subscriptions[] =
 
 static const char remove_passwords[] =
 "WITH r AS (UPDATE pg_authid SET rolpassword = NULL WHERE rolpassword IS NOT NULL RETURNING rolname)"
-" SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy', $1)";
+" SELECT string_agg(rolname, ', ' ORDER BY rolname) FROM r WHERE rolname NOT IN ('postgres', 'pgraft_proxy')"
+" AND rolname <> ALL (string_to_array($1, chr(10)))";
 
 /*
  * The settings by which a server acts on its source's archive or poolers, with the values that
@@ -70,9 +71,9 @@ ctl_detach_subscriptions(PGconn *connection)
 }
 
 char *
-ctl_remove_passwords(PGconn *connection, const char *application)
+ctl_remove_passwords(PGconn *connection, const char *applications)
 {
-	return ctl_value(ctl_query(connection, remove_passwords, 1, &application, CTL_OR_EXIT));
+	return ctl_value(ctl_query(connection, remove_passwords, 1, &applications, CTL_OR_EXIT));
 }
 
 /* An included file outside the directory may be the source's own, so its entries are overridden instead. */
