@@ -196,6 +196,9 @@ extern const char *pgraft_majority_name(PgraftMajority majority);
 /* Returns whether a member has answered this server recently. */
 extern bool pgraft_member_answers(const PgraftStatus *status, const PgraftMemberStatus *member);
 
+/* Returns whether this server's document is from before its start, and a majority may yet update it. */
+extern bool pgraft_awaits_document(void);
+
 /* ---- shmem.c ---- */
 /*
  * Waits on the status change condition variable until the applied index is at
@@ -341,6 +344,7 @@ typedef struct PgraftCall
 	const struct PgraftAuditRecord *record; /* NULL, or what the audit trail
 											 * gets after a success */
 	int			timeout_ms;		/* 0 = pgraft.request_timeout */
+	bool		may_be_away;	/* PGRAFT_RESULT_AWAY is no error */
 	/* out */
 	PgraftResult result;
 	uint64		index;			/* log index of the proposal, read index, ... */
@@ -354,7 +358,7 @@ typedef struct PgraftCall
 
 /*
  * Sends a request to the consensus worker and waits for the answer.  Raises an error for any result
- * other than OK.
+ * other than OK, unless the call accepts it.
  */
 extern void pgraft_call(PgraftCall *call);
 

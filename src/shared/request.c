@@ -237,7 +237,7 @@ pgraft_call(PgraftCall *call)
 			raise_timeout(state == PGRAFT_SLOT_PROPOSED, timeout_ms);
 	}
 	take_answer(waiting.slot, call);
-	if (call->result != PGRAFT_RESULT_OK)
+	if (call->result != PGRAFT_RESULT_OK && !(call->result == PGRAFT_RESULT_AWAY && call->may_be_away))
 		raise_result(call);
 }
 

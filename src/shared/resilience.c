@@ -67,6 +67,20 @@ pgraft_find_majority(const PgraftStatus *status)
 	return PGRAFT_MAJORITY_MISSING;
 }
 
+bool
+pgraft_awaits_document(void)
+{
+	PgraftStatus status;
+	PgraftMajority majority;
+
+	if (pgraft_ha_shared == NULL || pgraft_ha_shared->document_loaded)
+		return false;
+	pgraft_read_status(&status);
+	majority = pgraft_find_majority(&status);
+	return status.worker_state == PGRAFT_WORKER_RUNNING ? majority != PGRAFT_MAJORITY_LOST :
+		majority == PGRAFT_MAJORITY_AWAITED;
+}
+
 const char *
 pgraft_majority_name(PgraftMajority majority)
 {

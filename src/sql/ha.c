@@ -16,16 +16,22 @@
 #include "postgres.h"
 
 #include "access/xlog.h"
+#include "miscadmin.h"
+#include "storage/latch.h"
 #include "utils/builtins.h"
 
+#include "pgraft/compat.h"
 #include "pgraft/ha.h"
 #include "pgraft/remedies.h"
+#include "pgraft/settings.h"
 
 #include "support.h"
 
 PG_FUNCTION_INFO_V1(pgraft_sql_is_primary);
 PG_FUNCTION_INFO_V1(pgraft_sql_get_primary);
 PG_FUNCTION_INFO_V1(pgraft_sql_connection_string);
+
+#define POLL_MS 20
 
 /* With libpq's defaults a client waits for hours when the primary's machine is gone. */
 #define CLIENT_TIMEOUTS \
@@ -34,6 +40,26 @@ PG_FUNCTION_INFO_V1(pgraft_sql_connection_string);
 
 static void append_value(StringInfo text, const char *value);
 static bool has_readers(const PgraftHaDocument *document, const PgraftHaMember *member);
+
+void
+pgraft_await_document(void)
+{
+	raft_time	began = pgraft_monotonic_ms();
+
+	while (pgraft_awaits_document() && pgraft_keep_polling(began))
+		continue;
+}
+
+bool
+pgraft_keep_polling(raft_time began)
+{
+	if (pgraft_monotonic_ms() >= began + (raft_time) pgraft_request_timeout)
+		return false;
+	(void) WaitLatch(MyLatch, WL_LATCH_SET | WL_TIMEOUT | WL_EXIT_ON_PM_DEATH, POLL_MS, pgraft_wait_event());
+	ResetLatch(MyLatch);
+	CHECK_FOR_INTERRUPTS();
+	return true;
+}
 
 PgraftHaDocument *
 pgraft_require_document(void)

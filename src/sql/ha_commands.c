@@ -88,6 +88,7 @@ pgraft_begin_ha_command(PgraftHaCommand *command, PgraftHaCommandKind kind)
 	PgraftHaDocument *document;
 
 	pgraft_require_may_change();
+	pgraft_await_document();
 	document = pgraft_require_document();
 	if (document->phase == PGRAFT_HA_FOLLOWING &&
 		(kind == PGRAFT_HA_SWITCHOVER || kind == PGRAFT_HA_BEGIN_EPOCH))
@@ -348,11 +349,13 @@ warn_of_own_clock(int64 cluster_date)
 Datum
 pgraft_sql_site_candidate(PG_FUNCTION_ARGS)
 {
-	const PgraftHaDocument *document = pgraft_require_document();
+	const PgraftHaDocument *document;
 	const PgraftHaMember *best = NULL;
 	const char *site;
 	bool		exists = false;
 
+	pgraft_await_document();
+	document = pgraft_require_document();
 	pgraft_argument_required(fcinfo, 0, "site");
 	site = text_to_cstring(PG_GETARG_TEXT_PP(0));
 	for (int i = 0; i < document->n_members && site[0] != '\0'; i++)

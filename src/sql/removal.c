@@ -81,8 +81,8 @@ pgraft_require_no_refused_wal(uint32 member)
 
 	if (pgraft_ha_shared == NULL || force_removal || replace_member)
 		return;
-	document = palloc(sizeof(PgraftHaDocument));
-	pgraft_ha_read_document(document);
+	pgraft_await_document();
+	document = pgraft_copy_document();
 	if (pgraft_ha_problems_of(document, member)->has[PGRAFT_CODE_ARCHIVE_REFUSED])
 		ereport(ERROR,
 				(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),

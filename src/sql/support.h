@@ -240,7 +240,16 @@ extern void pgraft_each_report(FunctionCallInfo fcinfo, PgraftReportReader reade
 /* Returns a palloc'd copy of the cluster document. */
 extern PgraftHaDocument *pgraft_copy_document(void);
 
-/* Returns such a copy, but raises an error outside HA mode and before the cluster's first primary. */
+/*
+ * Waits until a server that has just started has the current document, for at most pgraft.request_timeout.
+ * Call it before a decision that depends on the document.
+ */
+extern void pgraft_await_document(void);
+
+/* Sleeps between two polls.  Returns false instead once pgraft.request_timeout has passed since `began`. */
+extern bool pgraft_keep_polling(raft_time began);
+
+/* Like pgraft_copy_document(), but raises an error outside HA mode and before the first primary. */
 extern PgraftHaDocument *pgraft_require_document(void);
 
 /* Returns whether this server is a primary that accepts writes now. */

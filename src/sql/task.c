@@ -39,6 +39,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_take_over);
 static void require_ha(void);
 static PgraftCall query_position(FunctionCallInfo fcinfo);
 static PgraftHaDocument *require_data_member(uint32 id);
+static void await_member(uint32 id);
 static void require_other_votes(uint32 id);
 static void require_other_copies(PgraftHaDocument *document, uint32 id);
 static PgraftCall give_task(uint32 id, uint64 wanted, const PgraftAuditRecord *record);
@@ -63,6 +64,8 @@ require_data_member(uint32 id)
 
 	pgraft_require_may_change();
 	require_ha();
+	pgraft_await_document();
+	await_member(id);
 	pgraft_ha_read_document(document);
 	if (pgraft_ha_find_member(document, id) == NULL)
 		ereport(ERROR,
@@ -71,6 +74,25 @@ require_data_member(uint32 id)
 				 pgraft_errremedy(PGRAFT_REMEDY_SEE_STATUS),
 				 errhint("See pg_stat_pgraft_ha_members.")));
 	return document;
+}
+
+/*
+ * Waits while a data member restarts, as the old primary does after a switchover.  A task is sent only once,
+ * and would be refused or lost meanwhile.
+ */
+static void
+await_member(uint32 id)
+{
+	PgraftCall	call = {
+		.kind = PGRAFT_REQUEST_TASK, .argument = id, .argument2 = PGRAFT_TASK_NONE, .may_be_away = true
+	};
+	raft_time	began = pgraft_monotonic_ms();
+
+	if (pgraft_ha_find_member(pgraft_copy_document(), id) == NULL)
+		return;
+	do
+		pgraft_call(&call);
+	while ((call.result == PGRAFT_RESULT_AWAY || call.index != 0) && pgraft_keep_polling(began));
 }
 
 /* The id of the task. */

@@ -17,7 +17,8 @@
  *
  * The answer has the id of the task as its index.  The answer to PGRAFT_TASK_NONE has a
  * text: whether the server works as a member should, whether a setting waits for a
- * restart (both 0 or 1), and the last task as task.h describes it.  That to PGRAFT_TASK_POSITION
+ * restart (both 0 or 1), and the last task as task.h describes it.  Its index is 1 while the server
+ * starts or is about to be demoted.  The answer to PGRAFT_TASK_POSITION
  * has four numbers: the epoch and the end of the WAL, the last index of the consensus log, and
  * pgraft_last_replayed_commit().
  * Each is 0 if it is unknown.  The index of the answer to PGRAFT_TASK_TAKE_OVER is 1 if the member
@@ -69,6 +70,7 @@ static bool is_question(uint64 wanted);
 static void give_up(PgraftNode *node, PgraftOperation *op);
 static PgraftResult take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id,
 							  char *detail, size_t size);
+static bool is_in_transition(const PgraftHaLocal *local);
 static const char *find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local);
 static void describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t size);
 static bool awaits_announcement(const PgraftHaLocal *local);
@@ -273,6 +275,7 @@ take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id, char *detai
 	if (kind == PGRAFT_TASK_NONE)
 	{
 		describe(node, &local, detail, size);
+		*id = is_in_transition(&local);
 		return PGRAFT_RESULT_OK;
 	}
 	is_primary = pgraft_ha_state_document()->primary == (uint32) pgraft_node_id || !RecoveryInProgress();
@@ -291,6 +294,14 @@ take_task(PgraftNode *node, raft_id from, uint64 wanted, uint64 *id, char *detai
 						((wanted & PGRAFT_TASK_FORCE) != 0 ? PGRAFT_WANTED_BY_FORCE : 0));
 	pgraft_ha_wake_executor();
 	return PGRAFT_RESULT_OK;
+}
+
+/* Returns whether this server has just started, or is about to restart as a standby. */
+static bool
+is_in_transition(const PgraftHaLocal *local)
+{
+	return local->worker_pid == 0 || pgraft_awaits_document() ||
+		(!RecoveryInProgress() && pgraft_ha_state_document()->primary != (uint32) pgraft_node_id);
 }
 
 /* NULL = none.  The requesting session has checked, too, but the cluster may have changed. */

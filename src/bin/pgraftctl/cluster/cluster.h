@@ -388,6 +388,12 @@ extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
  */
 extern PGconn *ctl_connect_to_cluster(const CtlOptions *options);
 
+/*
+ * Waits for some seconds while the server restarts and would answer from an old state, as the old primary
+ * does after a switchover.  Opens the session again if it ends.  ctl_connect_to_cluster() calls this.
+ */
+extern void ctl_await_current_state(PGconn *connection);
+
 /* Waits until the server has read its consensus log, which can be after its first sessions, or exits. */
 extern void ctl_await_worker(PGconn *connection, int seconds);
 

@@ -21,6 +21,11 @@
 #include "cluster/release.h"
 #include "cluster/search.h"
 
+/* Has a row while the server is about to restart as a standby, or has yet to hear from the cluster. */
+#define IN_TRANSITION \
+	"SELECT 1 FROM pg_stat_pgraft_ha WHERE own_role = 'demoting' AND phase = 'steady'" \
+	" OR NOT loaded AND pgraft_majority() IN ('awaited', 'present')"
+
 PGconn *
 ctl_connect_to_cluster(const CtlOptions *options)
 {
@@ -29,6 +34,7 @@ ctl_connect_to_cluster(const CtlOptions *options)
 
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
+	ctl_await_current_state(connection);
 	ctl_exit_unless(ctl_check_objects(connection));
 	if (options->cluster_name == NULL)
 		return connection;
@@ -37,6 +43,17 @@ ctl_connect_to_cluster(const CtlOptions *options)
 	if (strcmp(name, options->cluster_name) != 0)
 		pg_fatal("the server belongs to cluster \"%s\", not to \"%s\"", name, options->cluster_name);
 	return connection;
+}
+
+void
+ctl_await_current_state(PGconn *connection)
+{
+	CtlWait		wait = ctl_begin_wait("the server to find its cluster", CTL_RECONNECT_MS, CTL_FAST_POLL_MS);
+
+	while ((ctl_value(ctl_try_query(connection, IN_TRANSITION, 0, NULL, CTL_USER_TIMEOUT)) != NULL ||
+			PQstatus(connection) != CONNECTION_OK) && ctl_keep_waiting(&wait))
+		if (PQstatus(connection) != CONNECTION_OK)
+			ctl_reset(connection);
 }
 
 void
