@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # An idle production machine neither polls its members nor starts a process for each health check.  It still
-# notices a change of a role, a proxy that hangs, and a refused login.  scripts/test-apply has the other faults.
+# notices a change of a role, maintenance, a proxy that hangs, and a refused login.  scripts/test-apply has the other faults.
 # Runs alone: keepalived has the timers that "apply" gives it.
 
 use strict;
@@ -25,6 +25,7 @@ my $primary = $cluster->wait_stable;
 my $holder = $setup->wait_ready;
 
 queries();
+maintenance();
 checks();
 done_testing();
 
@@ -53,11 +54,41 @@ sub script_of
 
 sub priority_of { my ($id) = @_; return (slurp("$cluster->{directory}/keepalived$id.log") =~ /priority from \d+ to (\d+)/g)[-1] // 100; }
 
+sub priorities { return join ' ', map { priority_of($_) } $cluster->ids; }
+
+sub maintenance
+{
+	my $mark = sub { PgraftProxy::output("$cluster->{bindir}/pgraftctl", 'maintenance', @_, '-d', $cluster->connection($primary)) };
+	my $old = $holder;
+
+	$cluster->expect_failovers(switchover => 2);
+	$primary = $setup->move_primary_to_virtual_ip;
+	like($mark->($old, 'on'), qr/is now the primary.*virtual IP \S+ has moved/s, 'maintenance moves the primary and the address');
+	like($holder = join('', $setup->holders), qr/^[^$old]$/, 'another machine has the address when the command returns');
+	$mark->($old, 'off');
+	eventually(\&priorities, '100 100 100', 'after the maintenance no machine is preferred, so the address stays');
+
+	# the machine in maintenance is the only one that can serve
+	my @others = map { $setup->{services}{$_}[0] } grep { $_ != $old } $cluster->ids;
+
+	$primary = $cluster->wait_stable;
+	$mark->($old, 'on');
+	eventually(sub { priority_of($old) }, 80, 'maintenance lowers the priority');
+	kill('STOP', @others);
+	eventually(sub { join '', $setup->holders }, $old, 'a machine in maintenance takes the address if no other proxy works');
+	kill('CONT', @others);
+	eventually(sub { join('', $setup->holders) =~ /^[^$old]$/ ? 'moved' : '' }, 'moved', 'it yields the address to a proxy that works again');
+	$mark->($old, 'off');
+	eventually(\&priorities, '100 100 100', 'the maintenance has ended');
+	$holder = $setup->wait_ready;
+	return;
+}
+
 sub checks
 {
 	my $proxy = $setup->{services}{$holder}[0];
 
-	is(join(' ', map { priority_of($_) } $cluster->ids), '100 100 100', 'machines whose checks pass have the same priority');
+	is(priorities(), '100 100 100', 'machines whose checks pass have the same priority');
 	kill('KILL', $cluster->wait_until('the script runs', sub { script_of($holder) }));
 	kill('STOP', $proxy);
 	eventually(sub { join('', $setup->holders) =~ /^[^$holder]$/ ? 'moved' : '' }, 'moved', 'a proxy that hangs loses the address, even if the script was killed');
@@ -65,7 +96,7 @@ sub checks
 	$holder = $setup->wait_ready;
 
 	$cluster->query($primary, 'ALTER ROLE pgraft_proxy NOLOGIN');
-	eventually(sub { join ' ', map { priority_of($_) } $cluster->ids }, '50 50 50', 'refused logins lower the priority');
+	eventually(\&priorities, '50 50 50', 'refused logins lower the priority');
 	is(join('', $setup->holders), $holder, 'the address stays while all proxies are refused');
 	return;
 }

@@ -238,7 +238,7 @@ sub maintenance
 	my $counts = sub { return $cluster->ask($primary, "SELECT synchronous FROM pgraft_ha_member_list() WHERE node_id = $id") // ''; };
 
 	refused([ 'maintenance', at($id), $id ], 2, qr/maintenance ID on\|off/, 'maintenance without on or off');
-	refused([ 'maintenance', at($id), $primary, 'on' ], 1, qr/member $primary is the primary/, 'maintenance of the primary');
+	like(($cluster->try_query($id, "SELECT pgraft_maintain_node($primary, true)"))[2], qr/member $primary is the primary/, 'the SQL function refuses the primary');
 	is($cluster->status_of($id, '/replica', method => 'HEAD'), 200, 'load balancers send readers before the maintenance');
 	succeeds([ 'maintenance', at($other), "node$id", 'on' ], qr/^Member $id is in maintenance until "pgraftctl maintenance $id off/, 'maintenance on');
 	$cluster->wait_until('commits do not wait for the member', sub { $counts->() eq 'f' });

@@ -121,7 +121,6 @@ sub hints
 	my %hint = (
 		'reinit --yes 1' => 'pgraftctl switchover',
 		'restart --yes 1' => 'pgraftctl restart --rolling',
-		'maintenance 1 on' => 'pgraftctl switchover',
 		'switchover --yes 1' => 'pgraftctl status',
 		'switchover --at now' => 'omit --at',
 		"add 2 127.0.0.1 $consensus_port{3}" => 'pgraftctl members');

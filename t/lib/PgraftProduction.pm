@@ -38,7 +38,7 @@ sub new
 	$self->{login} = { $string =~ /(\w+)=(\S+)/g, password => PASSWORD, sslrootcert => "$cluster->{directory}/front/ca.crt" };
 	$self->{login}{host} =~ s/(\d+)$/$cluster->number($1)/e;
 	$self->{templates} = $options{templates} // $cluster->source('deploy/apply');
-	$self->{proxy_options} = join(' ', '', '--pool-mode', $self->{mode}, @{ $options{proxy_options} // [] });
+	$self->{proxy_options} = join(' ', '', '--pool-mode', $self->{mode}, $options{templates} ? () : ('--virtual-ip', $self->{login}{host}), @{ $options{proxy_options} // [] });
 	$cluster->form;
 	$self->ctl('hba', 'add', 'hostssl all shop,pgraft_proxy 10.77.0.0/24 scram-sha-256');
 	$self->write_files($options{advert_interval} // 0.5);
@@ -101,7 +101,7 @@ sub start_services
 	my $cluster = $self->{cluster};
 	my $directory = $cluster->{directory};
 	my $members = join ',', map { $cluster->address($_) . ':' . $cluster->node($_)->port } $cluster->ids;
-	my $unit = $self->template('proxy-unit.conf', name => "db$id", proxy_options => $self->{proxy_options});
+	my $unit = $self->template('proxy-unit.conf', name => "node$id", proxy_options => $self->{proxy_options});
 	my ($command) = ($unit =~ s/\\\n//gr) =~ /^ExecStart=(pgraftctl .*)/m;
 
 	# if setgroups() fails, as in a user namespace, keepalived passes its checks without running them

@@ -128,6 +128,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_append_argument(proxy_options, "session-port", ctl_spec_get(spec, "proxy.session_port"));
 	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));
 	ctl_append_argument(proxy_options, "site", bundle->self->site);
+	ctl_append_argument(proxy_options, "virtual-ip", ctl_virtual_ip(spec, bundle->self));
 	ctl_put_setting(&values, "proxy_options", proxy_options->data);
 	ctl_put_setting(&values, "cluster", ctl_spec_get(spec, "cluster"));
 	ctl_put_setting(&values, "version", PG_MAJORVERSION);

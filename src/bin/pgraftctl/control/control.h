@@ -29,6 +29,11 @@ extern const CtlCommand ctl_cmd_maintenance;
 #define CTL_STATE_NUMBERS(name) \
 	"pg_catalog.substring(pg_catalog.current_setting('pgraft.member_state'), ' " name "=([0-9,]+)')"
 
+/* An SQL expression for why the standby h, a row of pg_stat_pgraft_ha_members, cannot take over; or null. */
+#define CTL_WHY_NO_SUCCESSOR \
+	"coalesce('has the tag ' || substring(h.tags, '(?:^|,)(maintenance|delayed|old_version|nofailover)(?:$|,)')," \
+	" CASE WHEN h.state IN ('unreachable', 'unknown', 'rewind', 'reclone') THEN 'is in the state ' || h.state END)"
+
 /* ---- switchover.c ---- */
 
 /*
@@ -72,6 +77,9 @@ extern void ctl_await_local_member(const CtlOptions *options);
 extern char *ctl_awaited_task(const char *id);
 
 /* ---- restart.c ---- */
+
+/* Begins or ends the maintenance of a standby, and waits until the cluster knows.  Exits if that fails. */
+extern void ctl_set_maintenance(PGconn *connection, const CtlOptions *options, const char *id, bool begins);
 
 /* Restarts all members in turn, or only those with a pending restart.  Exits if one does not come back. */
 extern void ctl_restart_all(const CtlOptions *options, bool only_pending);

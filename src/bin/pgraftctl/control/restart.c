@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * restart.c
- *	  pgraftctl restart, reinit and maintenance: restart the server of any member, copy its
- *	  data again, or keep it from becoming the primary, from anywhere.
+ *	  pgraftctl restart and reinit: restart the server of any member, or copy its data again, from
+ *	  anywhere.  The request of "maintenance" takes the same way.
  *
  * The member that we are connected to passes the request on, and answers how far that is.
  * It may be the one that restarts: then the questions continue in a new session.
@@ -67,8 +67,7 @@ typedef enum Request
 static int	run_restart(CtlOptions *options);
 static int	run_reinit(CtlOptions *options);
 static bool is_local_member(const CtlOptions *options);
-static int	run_maintenance(CtlOptions *options);
-static char *request_task(const CtlOptions *options, Request request);
+static char *restart_member(const CtlOptions *options);
 static void give_task(PGconn *connection, const CtlOptions *options, Request request, const char *id,
 					  const char *synchronous);
 static char *read_last_task(PGconn *connection, Request request, const char *id);
@@ -151,21 +150,6 @@ const CtlCommand ctl_cmd_reinit = {
 	.run = run_reinit
 };
 
-const CtlCommand ctl_cmd_maintenance = {
-	.name = "maintenance",
-	.group = CTL_GROUP_REMOTE,
-	.arguments = "ID on|off",
-	.summary = "keep one member from becoming the primary",
-	.details = "As long as another member can take its place, a standby in maintenance does not become the "
-	"primary, commits do not wait for it, and load balancers do not send it read-only clients.  It still "
-	"streams from the primary.\n"
-	"`ID` is the number or the name of a member.",
-	.example = "maintenance -h db1 db3 on",
-	.see = "[maintenance of one member](../operate/maintenance.md#maintenance-of-one-member)",
-	.options = {CTL_OPTS_CONNECTION, &ctl_opt_reason, &ctl_opt_timeout},
-	.run = run_maintenance
-};
-
 /* $1 is the member, and $2 is the option --force. */
 static const char *const task_queries[] = {
 	[REQUEST_RESTART] = "SELECT pgraft_restart_node($1::int, $2::boolean)",
@@ -194,7 +178,7 @@ run_restart(CtlOptions *options)
 	if (rolling)
 		ctl_restart_all(options, pending_only);
 	else
-		printf("Done: member %s was restarted.\n", request_task(options, REQUEST_RESTART));
+		printf("Done: member %s was restarted.\n", restart_member(options));
 	return CTL_OK;
 }
 
@@ -254,33 +238,20 @@ is_local_member(const CtlOptions *options)
 		strcmp(id, ctl_find_member(ctl_connect_to_cluster(options), options->arguments[0])) == 0;
 }
 
-static int
-run_maintenance(CtlOptions *options)
+void
+ctl_set_maintenance(PGconn *connection, const CtlOptions *options, const char *id, bool begins)
 {
-	const char *state = ctl_read_choice("maintenance state", options->arguments[1], "on|off");
-	bool		begins = state != NULL && strcmp(state, "on") == 0;
-	char	   *id;
-
-	if (state == NULL)
-		return CTL_USAGE;
-	id = request_task(options, begins ? REQUEST_MAINTENANCE_ON : REQUEST_MAINTENANCE_OFF);
-	if (begins)
-		printf("Member %s is in maintenance until \"%s\".\n", id,
-			   ctl_command(options, psprintf("maintenance %s off", id)));
-	else
-		printf("The maintenance of member %s has ended.\n", id);
-	return CTL_OK;
+	give_task(connection, options, begins ? REQUEST_MAINTENANCE_ON : REQUEST_MAINTENANCE_OFF, id, NULL);
 }
 
-/* Passes a request to the member in the first argument, and waits for the result.  Returns its number. */
+/* Restarts the member in the first argument, and waits for the result.  Returns its number. */
 static char *
-request_task(const CtlOptions *options, Request request)
+restart_member(const CtlOptions *options)
 {
-	bool		stops = request == REQUEST_RESTART;
 	PGconn	   *connection = ctl_connect_to_cluster(options);
 	char	   *id = ctl_find_member(connection, options->arguments[0]);
 
-	give_task(connection, options, request, id, stops ? "f" : NULL);
+	give_task(connection, options, REQUEST_RESTART, id, "f");
 	return id;
 }
 

@@ -18,6 +18,7 @@
 
 #include "cli/cli.h"
 #include "proxy/proxy.h"
+#include "proxy/virtual_ip.h"
 
 #define MAX_PORT 65535
 
@@ -31,6 +32,7 @@ static CtlProxy proxy = {
 	.listen = "127.0.0.1", .ports = {6432, 6433}, .wait_seconds = 60, .max_lag_mb = 16
 };
 static bool prints = false;
+static const char *virtual_ip_text = NULL;
 static int	first_haproxy_port = 5000;
 
 static const CtlOption username = {
@@ -53,7 +55,7 @@ static const CtlOption certificates = {
 
 static const CtlOption name = {
 	.name = "name", .argument = "NAME",
-	.text = "name in `status` (default: host name and port)",
+	.text = "name in `status`; on a member's machine, that member's name (default: host name and port)",
 	.kind = CTL_VALUE_TEXT, .field = offsetof(CtlOptions, name)
 };
 
@@ -97,6 +99,12 @@ static const CtlOption http_port = {
 	.name = "http-port", .argument = "PORT",
 	.text = "port for `/readiness`, `/liveness` and `/metrics`, on the addresses of `--listen` (default: none)",
 	.kind = CTL_VALUE_NUMBER, .maximum = MAX_PORT, .variable = &proxy.http_port
+};
+
+static const CtlOption virtual_ip = {
+	.name = "virtual-ip", .argument = "ADDRESS",
+	.text = "the address that keepalived moves between proxies, so that `maintenance` can wait for its move",
+	.kind = CTL_VALUE_TEXT, .variable = &virtual_ip_text
 };
 
 static const CtlOption max_lag = {
@@ -177,7 +185,7 @@ const CtlCommand ctl_cmd_proxy = {
 		CTL_OPTS_FROM, &ctl_opt_from_port, &username, &password_file, &certificates, &name, &tls_name,
 		&listen_addresses, &write_port, &read_port, &session_port, &transaction_port, &http_port, &max_lag,
 		&site, &pool_mode, &pool_size, &timeout, &directory, &log_logins, &pgbouncer_setting, &print,
-		&haproxy_port
+		&haproxy_port, &virtual_ip
 	},
 	.run = run
 };
@@ -199,6 +207,8 @@ run(CtlOptions *options)
 		return ctl_wrong_usage("option --name takes up to 63 letters, digits and the characters \"._-:\"");
 	if (proxy.site != NULL && !pgraft_is_site_name(proxy.site))
 		return ctl_wrong_usage("option --site takes the name of a site, as in pgraft.site");
+	if (virtual_ip_text != NULL && !ctl_set_virtual_ip(virtual_ip_text))
+		return ctl_wrong_usage("option --virtual-ip takes an IP address without a prefix length");
 	if (proxy.site != NULL && prints)
 		return ctl_wrong_usage("options --site and --print cannot be used together");
 	if (proxy.tls_name != NULL && options->certificates == NULL)

@@ -156,8 +156,10 @@ answer_readiness(struct MHD_Connection *connection)
 		obstacle = ctl_readiness().for_logins;
 	else if (strcmp(purpose, "sessions") == 0)
 		obstacle = ctl_readiness().for_sessions;
+	else if (strcmp(purpose, "address") == 0)
+		obstacle = ctl_why_in_maintenance();
 	else
-		return respond(connection, MHD_HTTP_BAD_REQUEST, "use for=logins or for=sessions\n");
+		return respond(connection, MHD_HTTP_BAD_REQUEST, "use for=address, for=logins or for=sessions\n");
 	return obstacle == NULL ? respond(connection, MHD_HTTP_OK, "ready\n") :
 		respond(connection, MHD_HTTP_SERVICE_UNAVAILABLE, obstacle);
 }

@@ -98,6 +98,7 @@ typedef struct CtlWatch
 	int64		queried_at;
 	CtlClusterIdentity identity;
 	bool		is_verified;	/* the session leads to the proxy's cluster */
+	const char *session_name;	/* that this session has announced */
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];
 	bool		has_current_logins; /* the last wait has returned that hash */
@@ -472,6 +473,12 @@ extern void ctl_update_readiness(const CtlProxy *proxy);
 
 /* Returns the result of the last such call. */
 extern CtlReadiness ctl_readiness(void);
+
+/* Records whether the member on this machine is in maintenance, from the primary's answer to MEMBERS. */
+extern void ctl_take_maintenance(const CtlProxy *proxy, const PGresult *members);
+
+/* Returns NULL unless the member on this machine is in maintenance, and then a line that says so. */
+extern const char *ctl_why_in_maintenance(void);
 
 /* Returns NULL if a plain /readiness succeeds, or else a line with the reason. */
 extern const char *ctl_why_not_ready(void);

@@ -20,8 +20,8 @@
 
 #define WATCH "SELECT pgraft_proxy_watch($1, $2, $3, $4)"
 #define IDENTITY \
-	"SELECT cluster_uid, system_identifier, pgraft_get_version(), set_config('pgraft_proxy.timeout', $1, false)" \
-	" FROM pgraft_stat(), pg_control_system()"
+	"SELECT cluster_uid, system_identifier, pgraft_get_version(), set_config('pgraft_proxy.timeout', $1, false)," \
+	" set_config('application_name', $2, false) FROM pgraft_stat(), pg_control_system()"
 #define MEMBERS \
 	"SELECT current_setting('pgraft.cluster_id'), state <> 'unknown', state IN ('steady', 'following')," \
 	" host, port, replay_lag_bytes, tags ~ '(^|,)(noloadbalance|maintenance|delayed)(,|$)', pg_conf_load_time()," \
@@ -31,7 +31,8 @@
 	" (SELECT count(*) FROM pg_stat_get_activity(NULL) WHERE datid IS NOT NULL AND usesysid IS NOT NULL), " PGRAFT_SITE_IN_TAGS("tags") \
 	", pg_is_in_recovery() AND (SELECT paused FROM pg_stat_pgraft_ha), current_setting('max_connections')" \
 	", (SELECT count(*) FROM pg_stat_pgraft_proxies)," \
-	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int" \
+	" (extract(epoch FROM current_setting('pgraft.pooler_timeout')::interval) * 1000)::int," \
+	" name, tags ~ '(^|,)maintenance(,|$)'" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
 
@@ -53,7 +54,9 @@ enum
 	MEMBER_IS_PAUSED,
 	MEMBER_MAX_CONNECTIONS,
 	MEMBER_PROXIES,
-	MEMBER_POOLER_TIMEOUT
+	MEMBER_POOLER_TIMEOUT,
+	MEMBER_NAME,
+	MEMBER_IS_IN_MAINTENANCE
 };
 
 #endif							/* PGRAFTCTL_PROXY_QUERIES_H */

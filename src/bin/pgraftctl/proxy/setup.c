@@ -21,6 +21,7 @@
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "internal.h"
+#include "virtual_ip.h"
 #include "util/spawn.h"
 
 #define LONGEST_DIRECTORY 88	/* leaves space for the name of a socket */
@@ -64,7 +65,7 @@ ctl_reload_proxy_password(const CtlOptions *options, CtlProxy *proxy)
 static char *
 complete_login(const CtlOptions *options, CtlProxy *proxy, const char *password)
 {
-	char	   *login = psprintf("dbname=postgres application_name='pgraftctl proxy' sslmode=%s %s", proxy->sslmode,
+	char	   *login = psprintf("dbname=postgres application_name='" CTL_PROXY_SESSION "' sslmode=%s %s", proxy->sslmode,
 								 ctl_login(PQconninfoParse(options->from, NULL), true));
 	PGconn	   *dry_run;
 

@@ -28,6 +28,7 @@
 #include "cluster/release.h"
 #include "internal.h"
 #include "queries.h"
+#include "virtual_ip.h"
 
 #define WAIT_MS 500
 #define SILENT_MS 1500			/* then a server gets no new work */
@@ -232,7 +233,8 @@ tend(CtlWatch *watch, bool needs_seeds, int64 now)
 	else if (watch->connection == NULL)
 		begin_login(watch, now);
 	else
-		ask(watch, watch->is_verified ? STEP_WAIT : STEP_IDENTITY, now);
+		ask(watch, watch->is_verified && watch->session_name == ctl_proxy_session_name(now) ?
+			STEP_WAIT : STEP_IDENTITY, now);
 }
 
 static void
@@ -283,7 +285,10 @@ ask(CtlWatch *watch, Step step, int64 now)
 		is_busy ? "0" : CppAsString2(WAIT_MS)
 	};
 	char		timeout[16];
-	const char *argument = step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0";
+	const char *arguments[] = {
+		step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0",
+		ctl_proxy_session_name(now)
+	};
 	char	   *sql = ctl_full_names(watch->connection,
 									 step == STEP_WAIT ? WATCH :
 									 step == STEP_MEMBERS ? MEMBERS :
@@ -293,9 +298,12 @@ ask(CtlWatch *watch, Step step, int64 now)
 	snprintf(timeout, sizeof(timeout), "%d", proxy->wait_seconds);
 	is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
 		PQsendQueryParams(watch->connection, sql,
-						  step == STEP_WAIT ? (int) lengthof(parameters) : step != STEP_MEMBERS, NULL,
-						  step == STEP_WAIT ? parameters : &argument, NULL, NULL, 0) != 0;
+						  step == STEP_WAIT ? (int) lengthof(parameters) :
+						  step == STEP_IDENTITY ? 2 : step == STEP_LOGINS, NULL,
+						  step == STEP_WAIT ? parameters : arguments, NULL, NULL, 0) != 0;
 	pg_free(sql);
+	if (step == STEP_IDENTITY)
+		watch->session_name = arguments[1];
 	watch->step = step;
 	watch->queried_at = now;
 	if (!is_sent)
@@ -563,6 +571,8 @@ take_members(CtlWatch *source, const PGresult *rows, int sessions, int64 now)
 		if (primary >= 0)
 			take_lag(watch, rows, row, now);
 	}
+	if (primary >= 0)
+		ctl_take_maintenance(proxy, rows);
 	if (had_site && !has_site && proxy->site != NULL)
 	{
 		pg_log_warning("no member is at site \"%s\", so readers use all sites", proxy->site);
