@@ -122,13 +122,14 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	PQExpBuffer proxy_options = createPQExpBuffer();
 	CtlSettings values = {0};
 
+	ctl_append_argument(proxy_options, "virtual-ip", ctl_virtual_ip(spec, bundle->self));
+
 	/* a unit without a mode is one of release 1.6 or earlier */
 	ctl_append_argument(proxy_options, "pool-mode", pool_mode != NULL ? pool_mode : "session");
 	ctl_append_argument(proxy_options, "pool-size", ctl_spec_get(spec, "proxy.pool_size"));
 	ctl_append_argument(proxy_options, "session-port", ctl_spec_get(spec, "proxy.session_port"));
 	ctl_append_argument(proxy_options, "transaction-port", ctl_spec_get(spec, "proxy.transaction_port"));
 	ctl_append_argument(proxy_options, "site", bundle->self->site);
-	ctl_append_argument(proxy_options, "virtual-ip", ctl_virtual_ip(spec, bundle->self));
 	ctl_put_setting(&values, "proxy_options", proxy_options->data);
 	ctl_put_setting(&values, "cluster", ctl_spec_get(spec, "cluster"));
 	ctl_put_setting(&values, "version", PG_MAJORVERSION);
