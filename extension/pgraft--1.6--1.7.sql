@@ -77,6 +77,32 @@ SQLSTATE 55000: not in HA mode, or another restore was ordered meanwhile
 REVOKE EXECUTE ON FUNCTION pgraft_cancel_restore() FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_cancel_restore() TO pgraft_admin;
 
+CREATE FUNCTION pgraft_proxy_list_clients(clients bytea)
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_list_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_proxy_list_clients(bytea) IS
+'Gives this server the list of a proxy''s clients, for pgraft_refused_clients().
+It is for internal use.  A client has an address, a database, a role and its kind of TLS, each with
+a zero byte at its end.
+SQLSTATE 22004: null argument.';
+REVOKE EXECUTE ON FUNCTION pgraft_proxy_list_clients(bytea) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_proxy_list_clients(bytea) TO pgraft_proxy;
+
+CREATE FUNCTION pgraft_refused_clients(rules bytea, OUT proxy text, OUT address text, OUT database text,
+	OUT role text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_refused_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 10;
+COMMENT ON FUNCTION pgraft_refused_clients(bytea) IS
+'Returns the connected clients that could not log in again with these shared rules of pg_hba.conf.
+It is for internal use.  They are those of this server, for which "proxy" is null, and those of its
+proxies.  A proxy that the rules concern, and that does not list its clients within five seconds,
+has a row with only its name.
+SQLSTATE 22023: a rule is invalid
+         42501: the role is not a superuser
+         55000: not in HA mode, or not preloaded.';
+
 -- New comments, most of which mark a function as internal.
 COMMENT ON FUNCTION pgraft_node_position(integer) IS
 'Asks a member how much data it has.  This also works without a majority.
@@ -166,7 +192,8 @@ follow only if "known" differs from it.  Each role with a password has a row of 
 changes with its memberships and ALTER ROLE SET, and "salt" with the salt of its verifier.
 "terminations" counts its pooled sessions that were terminated on this server.  Roles may share that
 counter.  Each database has a row of the kind database: "settings" changes with ALTER DATABASE SET.
-"changes" rises with each statement on this server that affects "settings", even if it is undone later.';
+"changes" rises with each statement on this server that affects "settings", even if it is undone later.
+"name" in the first row has the rules for the addresses of the proxy''s clients, in the hex format of bytea.';
 COMMENT ON FUNCTION pgraft_hold_clients() IS
 'Makes proxies and poolers stop using this server, so that its shutdown fails no transaction.
 It is for internal use by "pgraftctl upgrade".  It returns when their transactions have ended, or after

@@ -75,9 +75,22 @@ follow only if "known" differs from it.  Each role with a password has a row of 
 changes with its memberships and ALTER ROLE SET, and "salt" with the salt of its verifier.
 "terminations" counts its pooled sessions that were terminated on this server.  Roles may share that
 counter.  Each database has a row of the kind database: "settings" changes with ALTER DATABASE SET.
-"changes" rises with each statement on this server that affects "settings", even if it is undone later.';
+"changes" rises with each statement on this server that affects "settings", even if it is undone later.
+"name" in the first row has the rules for the addresses of the proxy''s clients, in the hex format of bytea.';
 REVOKE EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) FROM PUBLIC;
 GRANT EXECUTE ON FUNCTION pgraft_proxy_logins(bigint) TO pgraft_proxy;
+
+CREATE FUNCTION pgraft_proxy_list_clients(clients bytea)
+RETURNS void
+AS 'MODULE_PATHNAME', 'pgraft_sql_proxy_list_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE;
+COMMENT ON FUNCTION pgraft_proxy_list_clients(bytea) IS
+'Gives this server the list of a proxy''s clients, for pgraft_refused_clients().
+It is for internal use.  A client has an address, a database, a role and its kind of TLS, each with
+a zero byte at its end.
+SQLSTATE 22004: null argument.';
+REVOKE EXECUTE ON FUNCTION pgraft_proxy_list_clients(bytea) FROM PUBLIC;
+GRANT EXECUTE ON FUNCTION pgraft_proxy_list_clients(bytea) TO pgraft_proxy;
 
 CREATE FUNCTION pgraft_hold_clients()
 RETURNS void

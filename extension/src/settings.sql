@@ -112,6 +112,20 @@ SQLSTATE 22023: a rule is invalid, or the rules would lock out this login or a m
          42501: the role is not a superuser
          55000: not in HA mode, or not preloaded.';
 
+CREATE FUNCTION pgraft_refused_clients(rules bytea, OUT proxy text, OUT address text, OUT database text,
+	OUT role text)
+RETURNS SETOF record
+AS 'MODULE_PATHNAME', 'pgraft_sql_refused_clients'
+LANGUAGE C VOLATILE PARALLEL UNSAFE ROWS 10;
+COMMENT ON FUNCTION pgraft_refused_clients(bytea) IS
+'Returns the connected clients that could not log in again with these shared rules of pg_hba.conf.
+It is for internal use.  They are those of this server, for which "proxy" is null, and those of its
+proxies.  A proxy that the rules concern, and that does not list its clients within five seconds,
+has a row with only its name.
+SQLSTATE 22023: a rule is invalid
+         42501: the role is not a superuser
+         55000: not in HA mode, or not preloaded.';
+
 CREATE FUNCTION pgraft_set_hba(rules bytea, expected_revision bigint)
 RETURNS bigint
 AS 'MODULE_PATHNAME', 'pgraft_sql_set_hba'

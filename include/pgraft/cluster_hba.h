@@ -65,6 +65,7 @@ typedef struct PgraftLogin
 /* Raises an error if the plan would lock out this session's login, or a member. */
 extern void pgraft_check_hba_logins(const PgraftHbaPlan *plan);
 
+struct AuthToken;
 struct HbaLine;
 
 /* Returns the first rule that matches the login, or NULL. */
@@ -79,6 +80,12 @@ extern char *pgraft_login_address(const PgraftLogin *login, int flags);
 /* Returns an option of primary_conninfo, or "".  The user has libpq's default. */
 extern const char *pgraft_standby_option(const char *keyword);
 
+/* Returns whether the address of a rule for TCP matches the login.  This can wait for the name service. */
+extern bool pgraft_hba_matches_address(const struct HbaLine *rule, const PgraftLogin *login);
+
+/* Returns whether a token is this word, without quotes. */
+extern bool pgraft_hba_is_keyword(const struct AuthToken *token, const char *keyword);
+
 /* Returns whether the rule applies to the role, directly or through a group. */
 extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role);
 
@@ -92,6 +99,14 @@ extern bool pgraft_hba_matches_database(const struct HbaLine *rule, const char *
 
 /* Adds a defect for an invalid file, and each proxy that this server refuses.  Needs a transaction. */
 extern void pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file);
+
+struct PgBackendStatus;
+
+/* Returns a session's login, as if to the database "postgres".  The role is NULL if it was dropped. */
+extern PgraftLogin pgraft_login_of_session(const struct PgBackendStatus *session);
+
+/* Returns whether the role of the proxies can log in. */
+extern bool pgraft_has_proxy_role(void);
 
 /* Returns the hint that admits the members on all servers. */
 extern char *pgraft_admit_members_hint(void);

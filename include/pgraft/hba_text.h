@@ -18,6 +18,9 @@
 
 #include "pgraft/platform.h"
 
+/* In the comment of a rule, this restricts the clients that its roles can have through a proxy. */
+#define PGRAFT_HBA_CLIENT_NETWORK "pgraft: client network"
+
 /* A line with its continuation lines.  Zero the struct before the first line is read. */
 typedef struct PgraftHbaLine
 {

@@ -30,6 +30,8 @@ typedef struct PgraftProxy
 	raft_time	silent_for;		/* since its last call */
 	bool		released;		/* it runs no transaction here, and begins
 								 * none */
+	uint32		list_request;	/* the last one that it has answered, or 0 */
+	uint32		list_handle;	/* of the segment with that list of clients */
 } PgraftProxy;
 
 /* A connection that is kept free for a new pool of a proxy, between the password lookup and the login. */
@@ -71,6 +73,15 @@ extern void pgraft_record_proxy(const char *name, bool released);
 
 /* Copies the next proxy.  *position is 0 at first.  Returns false after the last one. */
 extern bool pgraft_next_proxy(int *position, PgraftProxy *proxy);
+
+/* Asks all proxies for a list of their clients.  Returns the number of the request. */
+extern uint32 pgraft_request_client_lists(void);
+
+/* Returns the number of a request that this session has yet to pass on to its proxy, or 0. */
+extern uint32 pgraft_take_list_request(void);
+
+/* Records the segment with which this session's proxy answers that request. */
+extern void pgraft_publish_client_list(uint32 handle);
 
 /* Returns the array of reservations.  src/proxy/proxy_admission.c has its lock. */
 extern PgraftPoolReservation *pgraft_pool_reservations(void);

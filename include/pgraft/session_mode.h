@@ -26,6 +26,9 @@
  */
 #define PGRAFT_DRAINS PGRAFT_PROXY_PREFIX "drains"
 
+/* A server reports a new value to a proxy's own session when it wants the list of that proxy's clients. */
+#define PGRAFT_LIST_REQUEST PGRAFT_PROXY_PREFIX "list_request"
+
 /* The last tracked setting.  It marks the query in which PgBouncer applies a client's startup settings. */
 #define PGRAFT_STARTUP_MARKER PGRAFT_PROXY_PREFIX "startup"
 

@@ -37,7 +37,6 @@
 #define FILE_KEY 2
 #define PROXY_ROLE "pgraft_proxy"
 
-static bool can_log_in(const char *role);
 static bool admits(const HbaLine *rule, const char *role);
 static void check_proxies(PgraftDefects *defects, const List *rules);
 static void check_proxy(PgraftDefects *defects, const List *rules, const PgBackendStatus *session,
@@ -62,11 +61,10 @@ pgraft_find_refused_logins(PgraftDefects *defects, const PgraftHbaPlan *file)
 	check_proxies(defects, file->rules);
 }
 
-/* Returns whether the role exists and has LOGIN. */
-static bool
-can_log_in(const char *role)
+bool
+pgraft_has_proxy_role(void)
 {
-	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(role));
+	HeapTuple	tuple = SearchSysCache1(AUTHNAME, CStringGetDatum(PROXY_ROLE));
 	bool		has_login = HeapTupleIsValid(tuple) && ((Form_pg_authid) GETSTRUCT(tuple))->rolcanlogin;
 
 	if (HeapTupleIsValid(tuple))
@@ -95,7 +93,7 @@ check_proxies(PgraftDefects *defects, const List *rules)
 	PgraftProxy proxy;
 	int			position = 0;
 
-	if (can_log_in(PROXY_ROLE) && !admits_any_proxy(rules))
+	if (pgraft_has_proxy_role() && !admits_any_proxy(rules))
 		pgraft_add_defect(defects, pgraft_make_defect(0, 0), "no rule admits role \"" PROXY_ROLE "\"",
 						  hint_to_add(EnableSSL ? "hostssl all " PROXY_ROLE " samenet scram-sha-256" :
 									  "host all " PROXY_ROLE " samenet scram-sha-256"));
@@ -105,15 +103,23 @@ check_proxies(PgraftDefects *defects, const List *rules)
 				check_proxy(defects, rules, &pgraft_local_beentry(i)->backendStatus, proxy.name);
 }
 
-/* Adds a defect if a proxy could not repeat the login of its session. */
-static void
-check_proxy(PgraftDefects *defects, const List *rules, const PgBackendStatus *session, const char *name)
+PgraftLogin
+pgraft_login_of_session(const PgBackendStatus *session)
 {
 	PgraftLogin login = {
 		.role = GetUserNameFromId(session->st_userid, true), .database = "postgres",
 		.address = session->st_clientaddr.addr, .ssl = session->st_ssl,
 		.gss = session->st_gss && session->st_gssstatus->gss_enc
 	};
+
+	return login;
+}
+
+/* Adds a defect if a proxy could not repeat the login of its session. */
+static void
+check_proxy(PgraftDefects *defects, const List *rules, const PgBackendStatus *session, const char *name)
+{
+	PgraftLogin login = pgraft_login_of_session(session);
 	const HbaLine *rule = login.role != NULL ? pgraft_find_hba_rule(rules, &login) : NULL;
 
 	if (login.role == NULL || admits(rule, login.role))

@@ -55,11 +55,9 @@ static void check_login(const PgraftHbaPlan *plan, const List *present, const Pg
 static char *rule_to_keep(const HbaLine *present, const PgraftLogin *login);
 static bool accepts_same_credentials(const HbaLine *before, const HbaLine *after, const char *role);
 static bool matches_type(const HbaLine *rule, const PgraftLogin *login);
-static bool matches_address(const HbaLine *rule, const PgraftLogin *login);
 static void try_interface(struct sockaddr *address, struct sockaddr *netmask, void *arg);
 static bool is_in_network(const PgraftLogin *login, const void *address, const void *netmask);
 static bool matches_name(const AuthToken *token, const char *name);
-static bool is_keyword(const AuthToken *token, const char *keyword);
 static bool belongs_to(const char *role, const char *group);
 
 void
@@ -259,7 +257,7 @@ pgraft_find_hba_rule(const List *rules, const PgraftLogin *login)
 
 		if (matches_type(rule, login) && pgraft_hba_matches_database(rule, login->database, login->role) &&
 			pgraft_hba_matches_role(rule, login->role) &&
-			(rule->conntype == ctLocal || matches_address(rule, login)))
+			(rule->conntype == ctLocal || pgraft_hba_matches_address(rule, login)))
 			return rule;
 	}
 	return NULL;
@@ -274,8 +272,8 @@ matches_type(const HbaLine *rule, const PgraftLogin *login)
 		rule->conntype == (login->gss ? ctHostGSS : ctHostNoGSS);
 }
 
-static bool
-matches_address(const HbaLine *rule, const PgraftLogin *login)
+bool
+pgraft_hba_matches_address(const HbaLine *rule, const PgraftLogin *login)
 {
 	Interfaces	interfaces = {login, rule->ip_cmp_method == ipCmpSameNet, false};
 	const char *name;
@@ -322,11 +320,11 @@ pgraft_hba_matches_database(const HbaLine *rule, const char *database, const cha
 		const AuthToken *token = lfirst(cell);
 		bool		matches;
 
-		if (database == NULL || is_keyword(token, "replication"))
-			matches = database == NULL && is_keyword(token, "replication");
-		else if (is_keyword(token, "sameuser"))
+		if (database == NULL || pgraft_hba_is_keyword(token, "replication"))
+			matches = database == NULL && pgraft_hba_is_keyword(token, "replication");
+		else if (pgraft_hba_is_keyword(token, "sameuser"))
 			matches = strcmp(database, role) == 0;
-		else if (is_keyword(token, "samerole") || is_keyword(token, "samegroup"))
+		else if (pgraft_hba_is_keyword(token, "samerole") || pgraft_hba_is_keyword(token, "samegroup"))
 			matches = belongs_to(role, database);
 		else
 			matches = matches_name(token, database);
@@ -358,11 +356,11 @@ matches_name(const AuthToken *token, const char *name)
 	if (PGRAFT_HBA_HAS_REGEX && token->string[0] == '/')
 		return RE_compile_and_execute(cstring_to_text(token->string + 1), unconstify(char *, name),
 									  (int) strlen(name), REG_ADVANCED, C_COLLATION_OID, 0, NULL);
-	return is_keyword(token, "all") || strcmp(token->string, name) == 0;
+	return pgraft_hba_is_keyword(token, "all") || strcmp(token->string, name) == 0;
 }
 
-static bool
-is_keyword(const AuthToken *token, const char *keyword)
+bool
+pgraft_hba_is_keyword(const AuthToken *token, const char *keyword)
 {
 	return !token->quoted && strcmp(token->string, keyword) == 0;
 }

@@ -34,6 +34,8 @@ typedef struct Entry
 	pg_atomic_uint32 pid;		/* 0 = free */
 	pg_atomic_uint32 released;
 	pg_atomic_uint64 called_at; /* 0 = the fields below are not set yet */
+	pg_atomic_uint64 list;		/* the request in the upper half, and the
+								 * handle of the answer */
 	TimestampTz since;
 	int			timeout;
 	char		name[NAMEDATALEN];
@@ -42,6 +44,7 @@ typedef struct Entry
 typedef struct Proxies
 {
 	pg_atomic_uint32 leaving;
+	pg_atomic_uint32 list_request;
 	pg_atomic_uint32 counts[PGRAFT_N_PROXY_COUNTERS][N_COUNTERS];	/* by OID */
 	PgraftPoolReservation reservations[PGRAFT_POOL_RESERVATIONS];
 	Entry		entries[FLEXIBLE_ARRAY_MEMBER];
@@ -53,6 +56,7 @@ static void free_entry(int code, Datum arg);
 static Proxies *proxies = NULL;
 static int	n_entries = 0;
 static Entry *own = NULL;
+static uint32 own_request = 0;
 
 /* The postmaster reserves the memory once, so the first answer must stay. */
 Size
@@ -74,6 +78,7 @@ pgraft_proxies_create_shmem(void)
 	{
 		memset(proxies, 0, pgraft_proxies_shmem_size());
 		pg_atomic_init_u32(&proxies->leaving, 0);
+		pg_atomic_init_u32(&proxies->list_request, 0);
 		for (int counter = 0; counter < PGRAFT_N_PROXY_COUNTERS; counter++)
 			for (int i = 0; i < N_COUNTERS; i++)
 				pg_atomic_init_u32(&proxies->counts[counter][i], 0);
@@ -82,6 +87,7 @@ pgraft_proxies_create_shmem(void)
 			pg_atomic_init_u32(&proxies->entries[i].pid, 0);
 			pg_atomic_init_u32(&proxies->entries[i].released, 0);
 			pg_atomic_init_u64(&proxies->entries[i].called_at, 0);
+			pg_atomic_init_u64(&proxies->entries[i].list, 0);
 		}
 	}
 	LWLockRelease(AddinShmemInitLock);
@@ -131,6 +137,7 @@ free_entry(int code, Datum arg)
 	(void) code;
 	pg_atomic_write_u64(&entry->called_at, 0);
 	pg_atomic_write_u32(&entry->released, 0);
+	pg_atomic_write_u64(&entry->list, 0);
 	(void) pg_atomic_exchange_u32(&entry->pid, 0);
 	pgraft_ha_wake_executor();
 }
@@ -142,6 +149,7 @@ pgraft_next_proxy(int *position, PgraftProxy *proxy)
 	{
 		Entry	   *entry = &proxies->entries[(*position)++];
 		raft_time	called_at = pg_atomic_read_u64(&entry->called_at);
+		uint64		list = pg_atomic_read_u64(&entry->list);
 
 		if (called_at == 0)
 			continue;
@@ -152,9 +160,33 @@ pgraft_next_proxy(int *position, PgraftProxy *proxy)
 		proxy->timeout = entry->timeout;
 		proxy->silent_for = pgraft_monotonic_ms() - called_at;
 		proxy->released = pg_atomic_read_u32(&entry->released) != 0;
+		proxy->list_request = (uint32) (list >> 32);
+		proxy->list_handle = (uint32) list;
 		return true;
 	}
 	return false;
+}
+
+uint32
+pgraft_request_client_lists(void)
+{
+	return pg_atomic_add_fetch_u32(&proxies->list_request, 1);
+}
+
+uint32
+pgraft_take_list_request(void)
+{
+	uint32		before = own_request;
+
+	own_request = pg_atomic_read_u32(&proxies->list_request);
+	return own_request != before ? own_request : 0;
+}
+
+void
+pgraft_publish_client_list(uint32 handle)
+{
+	if (own != NULL)
+		(void) pg_atomic_exchange_u64(&own->list, (uint64) own_request << 32 | handle);
 }
 
 PgraftPoolReservation *

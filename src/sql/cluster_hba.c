@@ -21,6 +21,7 @@
 #include "utils/fmgroids.h"
 #include "utils/guc.h"
 
+#include "pgraft/client_filter.h"
 #include "pgraft/ha.h"
 #include "pgraft/hba_meaning.h"
 #include "pgraft/hba_text.h"
@@ -127,9 +128,8 @@ require_reader(void)
 	require_ha_mode();
 }
 
-/* Returns the first argument as it is stored.  Raises an error unless this member can use it. */
-static char *
-check_rules(FunctionCallInfo fcinfo, bool warn)
+PgraftHbaPlan *
+pgraft_plan_given_rules(FunctionCallInfo fcinfo, char **stored)
 {
 	PgraftHaLocal local;
 	PgraftHbaPlan *plan;
@@ -160,11 +160,26 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 				(errcode(ERRCODE_INVALID_PARAMETER_VALUE),
 				 errmsg("%s", plan->error != NULL ? plan->error : plan->useless),
 				 hint_at_prefix_length(rules)));
+	if (stored != NULL)
+		*stored = rules;
+	return plan;
+}
+
+/* Returns the first argument as it is stored.  Raises an error unless this member can use it. */
+static char *
+check_rules(FunctionCallInfo fcinfo, bool warn)
+{
+	char	   *rules;
+	PgraftHbaPlan *plan = pgraft_plan_given_rules(fcinfo, &rules);
+	PgraftHaLocal local;
+
+	pgraft_ha_read_local(&local);
 	pgraft_check_hba_logins(plan);
 	if (warn && local.role != PGRAFT_HA_ROLE_WITNESS)
 	{
 		pgraft_warn_of_shadowed_rules(plan);
 		pgraft_warn_of_missing_maps(plan);
+		pgraft_warn_of_suffix_rules(plan);
 	}
 	if (warn && rules[0] != '\0' && local.role != PGRAFT_HA_ROLE_WITNESS)
 		warn_of_earlier_rule(plan);

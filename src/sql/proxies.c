@@ -27,6 +27,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 #include "pgraft/restored.h"
+#include "pgraft/session_mode.h"
 #include "pgraft/settings.h"
 #include "pgraft/source_policy.h"
 
@@ -64,9 +65,12 @@ Datum
 pgraft_sql_proxy_watch(PG_FUNCTION_ARGS)
 {
 	PgraftRow	row;
+	uint32		request;
 
 	if (await_service(fcinfo, &row))
 	{
+		if ((request = pgraft_take_list_request()) != 0)
+			pgraft_send_parameter_status(PGRAFT_LIST_REQUEST, psprintf("%u", request));
 		pgraft_row_u64(&row, hash_members());
 		pgraft_row_u64(&row, pgraft_hash_logins());
 		pgraft_row_int(&row, count_sessions());

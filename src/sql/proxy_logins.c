@@ -7,6 +7,8 @@
  * replaces the sessions of the roles and databases whose hash has changed.  Each call reads four catalogs
  * once.  The hashes of rows are added, so the order of the rows does not matter.
  *
+ * The filter for the addresses of clients depends on roles and databases, so it is part of the same answer.
+ *
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
@@ -31,6 +33,7 @@
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
 
+#include "pgraft/client_filter.h"
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 
@@ -59,6 +62,7 @@ typedef struct Logins
 	HTAB	   *databases;
 	List	   *rows;
 	uint64		common_settings;	/* of ALTER ROLE ALL */
+	char	   *filter;
 } Logins;
 
 typedef void (*RowReader) (Logins *logins, HeapTuple tuple, TupleDesc descriptor);
@@ -75,24 +79,29 @@ static Entry *add_entry(HTAB *table, Oid id, const NameData *name, int connectio
 static uint64 hash_groups(Entry *role);
 static uint64 hash_row(const Entry *entry);
 static uint64 hash_data(const void *data, size_t length, uint64 seed);
-static void store_row(FunctionCallInfo fcinfo, const Entry *entry);
+static void store_row(FunctionCallInfo fcinfo, const Entry *entry, const char *name);
 
 Datum
 pgraft_sql_proxy_logins(PG_FUNCTION_ARGS)
 {
 	Logins		logins = {0};
 	Entry		all = {.kind = "all"};
+	char	   *digits;
 	ListCell   *cell;
 
 	InitMaterializedSRF(fcinfo, 0);
 	if (!pgraft_is_trusted_proxy())
 		return (Datum) 0;
 	all.settings = read_logins(&logins);
-	store_row(fcinfo, &all);
+
+	/* its names must reach PgBouncer without a conversion of their encoding */
+	digits = palloc0(2 * strlen(logins.filter) + 1);
+	(void) hex_encode(logins.filter, strlen(logins.filter), digits);
+	store_row(fcinfo, &all, psprintf("\\x%s", digits));
 	if (pgraft_has_argument(fcinfo, 0) && (uint64) PG_GETARG_INT64(0) == all.settings)
 		return (Datum) 0;
 	foreach(cell, logins.rows)
-		store_row(fcinfo, lfirst(cell));
+		store_row(fcinfo, lfirst(cell), NameStr(((Entry *) lfirst(cell))->name));
 	return (Datum) 0;
 }
 
@@ -129,6 +138,8 @@ read_logins(Logins *logins)
 			entry->settings += logins->common_settings + hash_groups(entry);
 		hash += hash_row(entry);
 	}
+	logins->filter = pgraft_session_filter_text();
+	hash += hash_data(logins->filter, strlen(logins->filter), 0);
 	return Max(hash, 1);
 }
 
@@ -279,13 +290,13 @@ hash_data(const void *data, size_t length, uint64 seed)
 }
 
 static void
-store_row(FunctionCallInfo fcinfo, const Entry *entry)
+store_row(FunctionCallInfo fcinfo, const Entry *entry, const char *name)
 {
 	PgraftRow	row;
 
 	pgraft_row_begin(&row);
 	pgraft_row_string(&row, entry->kind);
-	pgraft_row_datum(&row, CStringGetTextDatum(NameStr(entry->name)));
+	pgraft_row_datum(&row, CStringGetTextDatum(name));
 	pgraft_row_u64(&row, entry->settings);
 	pgraft_row_u64(&row, entry->password);
 	pgraft_row_u64(&row, entry->terminations);

@@ -230,6 +230,14 @@ extern PgraftKvReader pgraft_row_reader(FunctionCallInfo fcinfo, bool want_value
 /* Returns such a reader with keys and values as bytea, in UTF-8. */
 extern PgraftKvReader pgraft_bytes_reader(FunctionCallInfo fcinfo);
 
+/* ---- cluster_hba.c ---- */
+
+/*
+ * Returns this member's pg_hba.conf with the first argument as its shared rules.  Raises an error unless they
+ * are valid and the user is a superuser.  *stored, unless NULL, is set to their clean text.
+ */
+extern struct PgraftHbaPlan *pgraft_plan_given_rules(FunctionCallInfo fcinfo, char **stored);
+
 /* ---- health.c: what each other member that is there says is out of order with it ---- */
 typedef void (*PgraftReportReader) (FunctionCallInfo fcinfo, uint32 id, const PgraftProblems *problems);
 

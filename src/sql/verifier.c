@@ -77,8 +77,9 @@ show_verifier(void)
 	Datum		password;
 	bool		is_null;
 
-	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || !IsTransactionState() ||
-		!pgraft_is_trusted_proxy())
+	/* a proxy's filter cannot have a name with a line break */
+	if (role_name[0] == '\0' || strlen(role_name) >= NAMEDATALEN || strchr(role_name, '\n') != NULL ||
+		!IsTransactionState() || !pgraft_is_trusted_proxy())
 		return "";
 
 	pgraft_mark_new_client();
@@ -189,7 +190,8 @@ database_is_open(void)
 	if (!HeapTupleIsValid(tuple))
 		return false;
 	database = (Form_pg_database) GETSTRUCT(tuple);
-	is_open = database->datallowconn && database->datconnlimit != 0;
+	is_open = database->datallowconn && database->datconnlimit != 0 &&
+		strchr(NameStr(database->datname), '\n') == NULL;
 	ReleaseSysCache(tuple);
 	return is_open;
 }

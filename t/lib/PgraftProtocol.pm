@@ -29,10 +29,12 @@ use constant SYNC => message('S', '');
 sub deadline { return time() + 90; }
 
 # Logs in at a port of 127.0.0.1.  %startup has the user, and any further startup parameters.
+# Its entry "from" is the client's own address instead.
 sub new
 {
 	my ($class, $port, $password, %startup) = @_;
-	my $socket = IO::Socket::INET->new("127.0.0.1:$port") or croak "could not connect to port $port: $!";
+	my $socket = IO::Socket::INET->new(PeerAddr => "127.0.0.1:$port", LocalAddr => delete $startup{from})
+	  or croak "could not connect to port $port: $!";
 	my $self = bless { socket => $socket, in => '', owner => $$, notices => '' }, $class;
 
 	$self->transmit('', pack('N(Z*)*', PgraftSql::PROTOCOL, database => 'postgres', %startup) . "\0", deadline());

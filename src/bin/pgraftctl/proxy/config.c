@@ -109,7 +109,7 @@ append_settings(PQExpBuffer text, const CtlProxy *proxy, const CtlPoolerConfig *
 
 	appendPQExpBuffer(text, "\n[pgbouncer]\nlisten_addr = %s\nlisten_port = %d\n", proxy->listen, proxy->ports[config->port]);
 	appendPQExpBuffer(text, "unix_socket_dir = %s\nunix_socket_mode = 0700\n", sockets);
-	appendPQExpBuffer(text, "auth_type = hba\nauth_hba_file = %s/" CTL_RULES_FILE "\n", proxy->directory);
+	appendPQExpBuffer(text, "auth_type = hba\nauth_hba_file = %s\n", config->rules_file);
 	appendPQExpBuffer(text, "auth_file = %s/" CTL_USERS_FILE "\nauth_query = %s\n", proxy->directory, LOOKUP);
 	appendPQExpBuffer(text, "pool_mode = %s\n",
 					  ctl_has_session_mode(proxy, config->port) ? "session" : "transaction");
@@ -174,26 +174,6 @@ ctl_users_text(const CtlProxy *proxy)
 	appendPQExpBufferChar(text, ' ');
 	ctl_append_quoted(text, proxy->password, '"', "\"\"");
 	appendPQExpBufferChar(text, '\n');
-	return take_text(text);
-}
-
-/*
- * No client may be the proxy's own role.  PgBouncer would compare its password with the file, whatever
- * the server has by now, and give it the connection of the lookup.  The console needs no rule, because
- * PgBouncer admits its own account before it reads them.
- */
-char *
-ctl_rules_text(const CtlProxy *proxy)
-{
-	static const char *const networks[] = {"0.0.0.0/0", "::/0"};
-	PQExpBuffer text = createPQExpBuffer();
-
-	for (int i = 0; i < (int) lengthof(networks); i++)
-	{
-		appendPQExpBufferStr(text, "host all ");
-		ctl_append_quoted(text, proxy->user, '"', "\"\"");
-		appendPQExpBuffer(text, " %s reject\nhost all all %s scram-sha-256\n", networks[i], networks[i]);
-	}
 	return take_text(text);
 }
 

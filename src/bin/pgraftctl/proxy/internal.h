@@ -19,7 +19,6 @@
 
 #define CTL_ADDRESS_SIZE 64
 #define CTL_USERS_FILE "userlist.txt"
-#define CTL_RULES_FILE "hba.conf"
 #define CTL_TRACK_SETTING "track_extra_parameters"
 #define CTL_IGNORE_SETTING "ignore_startup_parameters"
 #define CTL_MAX_CLIENTS 10000	/* of one PgBouncer */
@@ -81,10 +80,12 @@ typedef struct CtlWatch
 	int			max_connections;	/* 0 = not known yet */
 	bool		is_released;	/* set by the caller, while it is leaving */
 	char		loaded_at[64];	/* its configuration */
+	char	   *filter;			/* its rules for clients; NULL = not known */
 	CtlMemberView view;
 
 	/* News, which the caller resets. */
 	bool		has_reloaded;	/* its configuration */
+	bool		has_new_filter;
 	CtlLoginList new_logins;
 
 	/* private */
@@ -102,6 +103,7 @@ typedef struct CtlWatch
 	bool		has_failed_logins;	/* the last call of pgraft_proxy_logins() */
 	char		logins_hash[24];
 	bool		has_current_logins; /* the last wait has returned that hash */
+	int			list_request;	/* the last one that this session has answered */
 	PGresult   *members;		/* the last answer in this session, or NULL */
 	int64		members_hash;	/* from the wait before it; 0 = none */
 	char	   *complaint;		/* the last one that was logged */
@@ -127,6 +129,7 @@ typedef struct CtlPoolerConfig
 								 * = it has the port alone */
 	const char *host;			/* of its server */
 	int			server_port;
+	const char *rules_file;
 	bool		tracks_all;		/* startup settings; fixed while it runs */
 	int			max_lookups;	/* connections of the proxy's role; 0 = any */
 	int			tunables[CTL_N_TUNABLES];
@@ -270,10 +273,20 @@ extern const char *const ctl_port_names[CTL_N_PORTS];
 extern char *ctl_socket_directory(const CtlProxy *proxy, int number);
 extern char *ctl_pgbouncer_text(const CtlProxy *proxy, const CtlPoolerConfig *config);
 extern char *ctl_users_text(const CtlProxy *proxy);
-extern char *ctl_rules_text(const CtlProxy *proxy);
 
 /* Appends the value between quotes, and replaces each quote in it. */
 extern void ctl_append_quoted(PQExpBuffer text, const char *value, char quote, const char *escaped_quote);
+
+/* ---- filter.c ---- */
+
+/*
+ * Returns the allocated filter in a server's answer to LOGINS, or NULL if there is none.  A server that
+ * is too old has the empty one, which causes a warning unless the former filter was empty, too.
+ */
+extern char *ctl_read_filter(const PGresult *logins, const char *host, int port, const char *former);
+
+/* Returns the allocated text of PgBouncer's auth_hba_file.  Without a filter it refuses all clients. */
+extern char *ctl_rules_text(const CtlProxy *proxy, const char *filter);
 
 /* ---- pooler.c ---- */
 
@@ -289,7 +302,7 @@ extern int	ctl_pgbouncer_version(int *patch_level);
 /* Adds a PgBouncer for a port, which does not run yet. */
 extern CtlPooler *ctl_add_pooler(const CtlProxy *proxy, CtlPort port);
 
-/* Writes its configuration file.  Returns false after an error message. */
+/* Writes its configuration, and the rules of its server.  Returns false after an error message. */
 extern bool ctl_write_pooler_config(const CtlProxy *proxy, const CtlPooler *pooler);
 
 /* Starts it, and waits until it takes commands.  Returns false after an error message. */
@@ -342,6 +355,14 @@ extern void ctl_inspect_pools(CtlPooler *pooler, CtlPoolState *pools);
 
 /* Returns the member that has the address of a server connection in a console's result, or CTL_NO_SERVER. */
 extern int	ctl_server_in_row(const PGresult *result, int row);
+
+/* ---- clients.c ---- */
+
+/* Returns true once after the server of this session has asked for the list of clients. */
+extern bool ctl_take_list_request(CtlWatch *watch);
+
+/* Returns the allocated argument of pgraft_proxy_list_clients(), with the clients of all ports. */
+extern char *ctl_list_clients(void);
 
 /* ---- sharing.c ---- */
 
@@ -440,6 +461,9 @@ extern void ctl_record_termination(CtlPooler *pooler, const char *role);
 extern void ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, int64 now);
 
 /* ---- logins.c ---- */
+
+/* Keeps a server's answer to LOGINS in its watch: the filter, the roles and the databases. */
+extern void ctl_take_logins(CtlWatch *watch, const PGresult *rows);
 
 /* Acts on the changes of roles and databases that the members have reported. */
 extern void ctl_follow_logins(const CtlProxy *proxy);

@@ -24,6 +24,7 @@
 #define START_POLL_MS 2
 #define RESTART_MS 1000			/* between two starts of a PgBouncer */
 
+static bool overwrite_file(const char *path, char *text);
 static bool open_console(const CtlPooler *pooler, PGconn **console);
 static PQExpBuffer database_command(const char *verb, const char *database);
 static void send_pause(CtlPooler *pooler, const char *command);
@@ -69,6 +70,7 @@ ctl_add_pooler(const CtlProxy *proxy, CtlPort port)
 {
 	CtlPooler  *pooler = &ctl_poolers[ctl_n_poolers++];
 	int			number = 0;
+	char	   *stem;
 	char	   *sockets;
 
 	pooler->config.port = port;
@@ -77,8 +79,10 @@ ctl_add_pooler(const CtlProxy *proxy, CtlPort port)
 		number += ctl_poolers[i].config.port == port;
 	pooler->config.number = number;
 	pooler->route.server = CTL_NO_SERVER;
-	pooler->file = number > 1 ? psprintf("%s/%s%d.ini", proxy->directory, ctl_port_names[port], number) :
-		psprintf("%s/%s.ini", proxy->directory, ctl_port_names[port]);
+	stem = number > 1 ? psprintf("%s/%s%d", proxy->directory, ctl_port_names[port], number) :
+		psprintf("%s/%s", proxy->directory, ctl_port_names[port]);
+	pooler->file = psprintf("%s.ini", stem);
+	pooler->config.rules_file = psprintf("%s.hba", stem);
 	sockets = ctl_socket_directory(proxy, number);
 	(void) ctl_make_directory(sockets, 0700);
 	pooler->conninfo = psprintf("user=pgbouncer dbname=pgbouncer sslmode=disable gssencmode=disable %s",
@@ -86,13 +90,25 @@ ctl_add_pooler(const CtlProxy *proxy, CtlPort port)
 	return pooler;
 }
 
-/* The file is overwritten in place and not flushed, so that a full or slow disk holds up no failover. */
 bool
 ctl_write_pooler_config(const CtlProxy *proxy, const CtlPooler *pooler)
 {
-	char	   *text = ctl_pgbouncer_text(proxy, &pooler->config);
+	int			server = pooler->route.server;
+	const char *filter = server != CTL_NO_SERVER ? ctl_watches[server].filter : NULL;
+
+	return overwrite_file(pooler->config.rules_file, ctl_rules_text(proxy, filter)) &&
+		overwrite_file(pooler->file, ctl_pgbouncer_text(proxy, &pooler->config));
+}
+
+/*
+ * Writes the text, and frees it.  The file is overwritten in place and not flushed, so that a full or slow
+ * disk holds up no failover.
+ */
+static bool
+overwrite_file(const char *path, char *text)
+{
 	ssize_t		length = (ssize_t) strlen(text);
-	int			fd = open(pooler->file, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	int			fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	bool		is_written;
 
 	/* a short write sets no errno */
@@ -100,7 +116,7 @@ ctl_write_pooler_config(const CtlProxy *proxy, const CtlPooler *pooler)
 		errno = ENOSPC;
 	is_written = fd >= 0 && write(fd, text, length) == length && ftruncate(fd, length) == 0;
 	if (!is_written)
-		pg_log_error("could not write file \"%s\": %m", pooler->file);
+		pg_log_error("could not write file \"%s\": %m", path);
 	if (fd >= 0)
 		close(fd);
 	pg_free(text);

@@ -20,8 +20,10 @@
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "internal.h"
+#include "queries.h"
 
 #define PRINTED_DIRECTORY "/etc/pgraft-proxy"
+#define RULES_FILE "hba.conf"
 #define WAIT_FILE "wait.lua"
 
 #define WAIT_SCRIPT \
@@ -58,12 +60,12 @@ typedef struct CheckedMember
 	bool		https;
 } CheckedMember;
 
-static bool read_checked_member(const char *login, CheckedMember *member);
+static bool read_checked_member(const char *login, CheckedMember *member, const char **filter);
 static char *haproxy_text(const CtlProxy *proxy, const CheckedMember *members, int n);
 static void append_checked_servers(PQExpBuffer text, const CtlProxy *proxy, const CheckedMember *members,
 								   int n);
 static void append_haproxy_word(PQExpBuffer text, const char *value);
-static bool print_pgbouncer_files(const CtlProxy *proxy, bool writes);
+static bool print_pgbouncer_files(const CtlProxy *proxy, bool writes, const char *filter);
 static bool print_file(const CtlProxy *proxy, bool writes, const char *name, const char *text);
 
 int
@@ -71,6 +73,7 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 {
 	const char *login = ctl_complete_proxy(options, proxy);
 	bool		writes = proxy->directory != NULL;
+	const char *filter = NULL;
 	CheckedMember *members;
 	PGconn	   *connection;
 	PGresult   *rows;
@@ -92,7 +95,7 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 	{
 		members[i].host = PQgetvalue(rows, i, 0);
 		members[i].port = PQgetvalue(rows, i, 1);
-		if (!read_checked_member(login, &members[i]))
+		if (!read_checked_member(login, &members[i], &filter))
 			return CTL_FAILED;
 	}
 	if (!writes)
@@ -101,20 +104,31 @@ ctl_print_proxy(const CtlOptions *options, CtlProxy *proxy)
 		pg_fatal("could not create directory \"%s\": %m", proxy->directory);
 	return print_file(proxy, writes, "haproxy.cfg", haproxy_text(proxy, members, PQntuples(rows))) &&
 		print_file(proxy, writes, WAIT_FILE, WAIT_SCRIPT) &&
-		print_pgbouncer_files(proxy, writes) && ctl_finish_output() ? CTL_OK : CTL_FAILED;
+		print_pgbouncer_files(proxy, writes, filter) && ctl_finish_output() ? CTL_OK : CTL_FAILED;
 }
 
+/* Reads how a member answers health checks.  *filter becomes the primary's, or else the first member's. */
 static bool
-read_checked_member(const char *login, CheckedMember *member)
+read_checked_member(const char *login, CheckedMember *member, const char **filter)
 {
 	PGconn	   *connection = ctl_connect_to_extension(psprintf("%s %s", login, ctl_endpoint(member->host, member->port)));
 	PGresult   *row = connection == NULL ? NULL :
-		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean",
-				 0, NULL, NULL);
+		ctl_read(connection, "SELECT current_setting('pgraft.http_port'), current_setting('pgraft.http_ssl')::boolean,"
+				 " pg_is_in_recovery()", 0, NULL, NULL);
+	const char *no_hash = "0";
+	PGresult   *logins = row == NULL ? NULL : ctl_read(connection, LOGINS, 1, &no_hash, NULL);
 
 	PQfinish(connection);
-	if (row == NULL)
+	if (logins == NULL)
 		return false;
+	if (*filter == NULL || PQgetvalue(row, 0, 2)[0] == 'f')
+		*filter = ctl_read_filter(logins, member->host, ctl_number_of(member->port), NULL);
+	if (*filter == NULL)
+	{
+		pg_log_error("server %s:%s does not trust the proxy's role", member->host, member->port);
+		pg_log_error_hint("As a superuser, run: ALTER ROLE pgraft_proxy SET pgraft.trusted_proxy = on");
+		return false;
+	}
 	member->http_port = PQgetvalue(row, 0, 0);
 	member->https = PQgetvalue(row, 0, 1)[0] == 't';
 	if (ctl_number_of(member->http_port) != 0)
@@ -177,13 +191,13 @@ append_haproxy_word(PQExpBuffer text, const char *value)
 }
 
 static bool
-print_pgbouncer_files(const CtlProxy *proxy, bool writes)
+print_pgbouncer_files(const CtlProxy *proxy, bool writes, const char *filter)
 {
 	for (int port = 0; port < CTL_N_PORTS; port++)
 	{
 		CtlPoolerConfig config = {
 			.port = (CtlPort) port, .host = "127.0.0.1", .server_port = proxy->haproxy_port + (port == CTL_READ_PORT),
-			.tracks_all = ctl_can_track_all(proxy, (CtlPort) port)
+			.rules_file = psprintf("%s/" RULES_FILE, proxy->directory), .tracks_all = ctl_can_track_all(proxy, (CtlPort) port)
 		};
 
 		ctl_default_tunables(proxy, config.port, config.tunables);
@@ -191,7 +205,7 @@ print_pgbouncer_files(const CtlProxy *proxy, bool writes)
 			!print_file(proxy, writes, psprintf("%s.ini", ctl_port_names[port]), ctl_pgbouncer_text(proxy, &config)))
 			return false;
 	}
-	return print_file(proxy, writes, CTL_RULES_FILE, ctl_rules_text(proxy)) &&
+	return print_file(proxy, writes, RULES_FILE, ctl_rules_text(proxy, filter)) &&
 		print_file(proxy, writes, CTL_USERS_FILE, ctl_users_text(proxy));
 }
 

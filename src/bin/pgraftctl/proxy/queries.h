@@ -35,6 +35,7 @@
 	" name, tags ~ '(^|,)maintenance(,|$)'" \
 	" FROM pgraft_ha_members()"
 #define LOGINS "SELECT kind, name, settings, salt, terminations, connlimit, changes FROM pgraft_proxy_logins($1)"
+#define CLIENTS "SELECT pgraft_proxy_list_clients($1)"
 
 /* Columns of MEMBERS */
 enum

@@ -23,7 +23,7 @@
 #include "internal.h"
 
 static bool start(CtlProxy *proxy);
-static bool write_login_files(const CtlProxy *proxy);
+static bool write_users_file(const CtlProxy *proxy);
 static void warn_of_old_pgbouncer(const CtlProxy *proxy);
 static void reload(const CtlOptions *options, CtlProxy *proxy);
 static bool claim_directory(const char *directory);
@@ -88,7 +88,7 @@ start(CtlProxy *proxy)
 		return false;
 	proxy->directory = own_directory;
 	if (!ctl_check_proxy_texts(proxy) || !ctl_check_proxy_files_and_ports(proxy) ||
-		(proxy->http_port != 0 && !ctl_start_proxy_http(proxy)) || !write_login_files(proxy) ||
+		(proxy->http_port != 0 && !ctl_start_proxy_http(proxy)) || !write_users_file(proxy) ||
 		!ctl_begin_steering(proxy))
 		return false;
 	ctl_read_proxy_certificate(proxy);
@@ -102,10 +102,9 @@ start(CtlProxy *proxy)
 }
 
 static bool
-write_login_files(const CtlProxy *proxy)
+write_users_file(const CtlProxy *proxy)
 {
-	return ctl_write_file(psprintf("%s/" CTL_RULES_FILE, proxy->directory), ctl_rules_text(proxy), 0600) &&
-		ctl_write_file(psprintf("%s/" CTL_USERS_FILE, proxy->directory), ctl_users_text(proxy), 0600);
+	return ctl_write_file(psprintf("%s/" CTL_USERS_FILE, proxy->directory), ctl_users_text(proxy), 0600);
 }
 
 static void
@@ -136,7 +135,7 @@ reload(const CtlOptions *options, CtlProxy *proxy)
 
 	reload_requested = 0;
 	login = ctl_reload_proxy_password(options, proxy);
-	if (login != NULL && write_login_files(proxy))
+	if (login != NULL && write_users_file(proxy))
 	{
 		pg_log_info("reloaded the password and the certificates");
 		ctl_set_watch_login(login);

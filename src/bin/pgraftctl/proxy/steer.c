@@ -76,7 +76,8 @@ ctl_steer(void)
 		/* PostgreSQL applies a changed pg_hba.conf only to new connections */
 		if (server != CTL_NO_SERVER && ctl_watches[server].has_reloaded)
 			pooler->route.needs_reconnect = true;
-		if (server != CTL_NO_SERVER && max_lookups(server) != pooler->config.max_lookups)
+		if (server != CTL_NO_SERVER &&
+			(ctl_watches[server].has_new_filter || max_lookups(server) != pooler->config.max_lookups))
 			pooler->route.needs_reload = true;
 		if (pooler->is_running)
 			polls = follow_route(pooler, wanted[i]) || polls;
@@ -401,7 +402,7 @@ release_servers(void)
 	{
 		CtlWatch   *watch = &ctl_watches[server];
 
-		watch->has_reloaded = false;
+		watch->has_reloaded = watch->has_new_filter = false;
 		watch->is_released = ctl_servers[server].service == CTL_IS_LEAVING;
 		for (int i = 0; i < ctl_n_poolers; i++)
 			if (ctl_poolers[i].is_running && ctl_route_uses(&ctl_poolers[i].route, server))

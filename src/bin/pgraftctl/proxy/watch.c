@@ -3,10 +3,10 @@
  * watch.c
  *	  The sessions in which a proxy watches all members at once.
  *
- * A session first checks which cluster its server belongs to.  Then it repeats a query that waits in the
- * server until its service changes, for at most half a second.  So a new primary is known at once, and a
- * silent one soon.  Two more queries read the members with their lag, and the roles and databases.  They run
- * only if the wait reports a change, or if the server is too old to tell.
+ * A session first checks which cluster its server belongs to, and reads the roles and the filter for clients,
+ * so that the server gets no client before that.  Then it repeats a query that waits in the server until its
+ * service changes, for at most half a second.  So a new primary is known at once, and a silent one soon.  The
+ * members with their lag, and the roles again, are read only if the wait reports a change.
  * Nothing here waits for one server, except for the lookup of a host name.
  *
  * A proxy runs for years, so a turn must leave no memory behind.
@@ -44,7 +44,8 @@ typedef enum Step
 	STEP_IDENTITY,
 	STEP_WAIT,
 	STEP_MEMBERS,
-	STEP_LOGINS
+	STEP_LOGINS,
+	STEP_CLIENTS
 } Step;
 
 static CtlServerState *state_of(const CtlWatch *watch);
@@ -66,7 +67,6 @@ static void take_members(CtlWatch *source, const PGresult *rows, int sessions, i
 static void ask_for_logins(CtlWatch *watch, int64 now);
 static void take_view(CtlWatch *source, const PGresult *rows, int64 now);
 static void take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now);
-static void take_logins(CtlWatch *watch, const PGresult *rows);
 static void drop_member(CtlWatch *watch);
 static void lose(CtlWatch *watch, const char *reason, int64 now);
 static void disconnect(CtlWatch *watch);
@@ -232,9 +232,10 @@ tend(CtlWatch *watch, bool needs_seeds, int64 now)
 		return;
 	else if (watch->connection == NULL)
 		begin_login(watch, now);
+	else if (!watch->is_verified || watch->session_name != ctl_proxy_session_name(now))
+		ask(watch, STEP_IDENTITY, now);
 	else
-		ask(watch, watch->is_verified && watch->session_name == ctl_proxy_session_name(now) ?
-			STEP_WAIT : STEP_IDENTITY, now);
+		ask(watch, ctl_take_list_request(watch) ? STEP_CLIENTS : STEP_WAIT, now);
 }
 
 static void
@@ -285,23 +286,27 @@ ask(CtlWatch *watch, Step step, int64 now)
 		is_busy ? "0" : CppAsString2(WAIT_MS)
 	};
 	char		timeout[16];
+	char	   *clients = step == STEP_CLIENTS ? ctl_list_clients() : NULL;
 	const char *arguments[] = {
-		step == STEP_IDENTITY ? timeout : watch->logins_hash[0] != '\0' ? watch->logins_hash : "0",
+		step == STEP_IDENTITY ? timeout : step == STEP_CLIENTS ? clients :
+		watch->logins_hash[0] != '\0' ? watch->logins_hash : "0",
 		ctl_proxy_session_name(now)
 	};
 	char	   *sql = ctl_full_names(watch->connection,
 									 step == STEP_WAIT ? WATCH :
 									 step == STEP_MEMBERS ? MEMBERS :
-									 step == STEP_LOGINS ? LOGINS : IDENTITY);
+									 step == STEP_LOGINS ? LOGINS :
+									 step == STEP_CLIENTS ? CLIENTS : IDENTITY);
 	bool		is_sent;
 
 	snprintf(timeout, sizeof(timeout), "%d", proxy->wait_seconds);
 	is_sent = step == STEP_SETTLE ? ctl_begin_settling(watch->connection) :
 		PQsendQueryParams(watch->connection, sql,
 						  step == STEP_WAIT ? (int) lengthof(parameters) :
-						  step == STEP_IDENTITY ? 2 : step == STEP_LOGINS, NULL,
+						  step == STEP_IDENTITY ? 2 : step != STEP_MEMBERS, NULL,
 						  step == STEP_WAIT ? parameters : arguments, NULL, NULL, 0) != 0;
 	pg_free(sql);
+	pg_free(clients);
 	if (step == STEP_IDENTITY)
 		watch->session_name = arguments[1];
 	watch->step = step;
@@ -344,7 +349,12 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 
 	watch->step = STEP_NONE;
 	if (step == STEP_LOGINS)
-		take_logins(watch, answer);
+		ctl_take_logins(watch, answer);
+	else if (step == STEP_CLIENTS)
+	{
+		if (PQresultStatus(answer) != PGRES_TUPLES_OK)
+			pg_log_warning("could not list the clients for server %s:%d: %s", watch->host, watch->port, PQresultErrorMessage(answer));
+	}
 	else if (PQresultStatus(answer) != PGRES_TUPLES_OK)
 		lose(watch, PQresultErrorMessage(answer), now);
 	else if (step == STEP_MEMBERS)
@@ -365,9 +375,12 @@ take_answer(CtlWatch *watch, const PGresult *answer, int64 now)
 		take_service(watch, PQgetvalue(answer, 0, 0), now);
 	else if (step == STEP_IDENTITY)
 	{
+		bool		is_new = !watch->is_verified;
+
 		watch->identity.system_identifier = strtou64(PQgetvalue(answer, 0, 1), NULL, 10);
-		if (check_release(watch, PQgetvalue(answer, 0, 2), now))
-			(void) verify(watch, PQgetvalue(answer, 0, 0), now);
+		if (check_release(watch, PQgetvalue(answer, 0, 2), now) &&
+			verify(watch, PQgetvalue(answer, 0, 0), now) && is_new)
+			ask(watch, STEP_LOGINS, now);
 	}
 	else
 		ctl_store_schema(watch->connection, answer);
@@ -609,35 +622,6 @@ take_lag(CtlWatch *watch, const PGresult *rows, int row, int64 now)
 			(state_of(watch)->current_at != 0 ? limit : limit / 2) ? now : 0;
 }
 
-/* Keeps the roles and databases for logins.c.  An error must not take the server out of service. */
-static void
-take_logins(CtlWatch *watch, const PGresult *rows)
-{
-	CtlLoginList *list = &watch->new_logins;
-	bool		has_failed = PQresultStatus(rows) != PGRES_TUPLES_OK;
-
-	if (has_failed && !watch->has_failed_logins)
-		pg_log_warning("could not read the roles of server %s:%d: %s", watch->host, watch->port, PQresultErrorMessage(rows));
-	watch->has_failed_logins = has_failed;
-	if (PQntuples(rows) <= 1)
-		return;
-	strlcpy(watch->logins_hash, PQgetvalue(rows, 0, 2), sizeof(watch->logins_hash));
-	list->n = PQntuples(rows) - 1;
-	list->objects = pg_realloc(list->objects, sizeof(CtlLoginObject) * list->n);
-	for (int row = 1; row <= list->n; row++)
-	{
-		CtlLoginObject *object = &list->objects[row - 1];
-
-		object->is_role = strcmp(PQgetvalue(rows, row, 0), "role") == 0;
-		strlcpy(object->name, PQgetvalue(rows, row, 1), sizeof(object->name));
-		object->settings = strtoi64(PQgetvalue(rows, row, 2), NULL, 10);
-		object->password = strtoi64(PQgetvalue(rows, row, 3), NULL, 10);
-		object->terminations = strtoi64(PQgetvalue(rows, row, 4), NULL, 10);
-		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
-		object->changes = strtoi64(PQgetvalue(rows, row, 6), NULL, 10);
-	}
-}
-
 static void
 drop_member(CtlWatch *watch)
 {
@@ -651,6 +635,7 @@ drop_member(CtlWatch *watch)
 	pg_free(watch->host);
 	pg_free(watch->conninfo);
 	pg_free(watch->complaint);
+	pg_free(watch->filter);
 	pg_free(watch->new_logins.objects);
 	memset(watch, 0, sizeof(*watch));
 }
@@ -684,6 +669,7 @@ disconnect(CtlWatch *watch)
 	watch->answer = watch->members = NULL;
 	watch->connection = NULL;
 	watch->step = STEP_NONE;
+	watch->list_request = 0;
 	state_of(watch)->service = CTL_SERVES_NOBODY;
 	watch->is_released = watch->is_verified = false;
 }
