@@ -1,5 +1,5 @@
 # The packages of release 1.6 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
-# and "apply" then changes no password, port, mode or setting.
+# and "apply" then changes no password, port, mode or setting.  The rules wait until the proxies are upgraded, too.
 # shellcheck shell=bash disable=SC2016,SC2154
 
 # Prints what "apply" must leave as it is.  pgraft computes the omitted settings from the roles and the free space.
@@ -62,7 +62,9 @@ upgrade_members() {
 keeps_configuration() {
 	apply_all --restart
 	cat "$area/1/root/said"
-	if grep -E '^(pending|changed +(role|settings|defaults|authentication|restart))' "$area"/[123]/root/said; then exit 1; fi
+	said 1 '^pending +authentication rules'
+	if grep -hE '^(pending|changed +(role|settings|defaults|authentication|restart))' "$area"/[123]/root/said |
+		grep -vE '^pending +authentication rules'; then exit 1; fi
 	configuration | diff "$area/configuration" -
 }
 
@@ -93,6 +95,9 @@ upgrade_from() {
 
 	for n in $servers; do as_root "$n" 'systemctl restart pgraft-proxy'; done
 	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x $3"
+	apply 1
+	said 1 '^changed +authentication rules'
+	await 4 "$client; psql -c 'INSERT INTO orders VALUES (0)'"
 	as_root "$(with_role t)" 'systemctl start pgraft-backup@full'
 	everywhere "SELECT string_agg(DISTINCT status, ',') FROM pgraft_health WHERE check_name = 'backups'" ok
 

@@ -457,6 +457,12 @@ test_applications(void)
 	ok(strcmp(all[1].role, "crm") == 0 && strcmp(all[1].database, "crm") == 0, "the name is the default role and database");
 	ok(strstr(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256") != NULL && strstr(rules, "\"shop\" 10.5.") == NULL,
 	   "each has rules for its own networks");
+	ok(ctl_has_line(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256 # pgraft: client network") &&
+	   strstr(rules, "/32 scram-sha-256\nhost all \"crm\" all reject\n") != NULL,
+	   "these restrict it in the proxies, and on the servers after the rules for the proxies");
+	ok(strstr(rules, "\"a b\" all reject") == NULL, "one without networks is not restricted");
+	ok(strstr(ctl_plan_rules(bundle_of(EXAMPLE "applications.crm.networks = '10.5.0.0/16, all'\n", "db1").spec, ""),
+			  "\"crm\" all reject") == NULL, "nor is one with the network \"all\"");
 	ok(strstr(connection_of(file, "db1", false), " port=6433 dbname=crm user='a b' ") != NULL, "a read-only one uses the readers' port");
 	bundle.parts[CTL_PART_APPLICATION_PASSWORD] = "first";
 	bundle.parts[CTL_PART_NAMED_PASSWORDS] = "crm-ro:crm:third\ncrm: second:\n";

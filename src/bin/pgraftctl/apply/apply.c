@@ -87,7 +87,7 @@ static const CtlOption loss_option = {
 
 static const CtlOption yes_option = {
 	.name = "yes", .letter = 'y',
-	.text = "confirm that the members of the cluster to replace are permanently gone, or confirm --undo",
+	.text = "confirm rules that refuse connected clients, that the members of the cluster to replace are permanently gone, or --undo",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, yes)
 };
 
@@ -288,7 +288,7 @@ check(CtlApply *apply)
 	passed &= ctl_as_postgres(ctl_check_cluster, apply);
 	passed &= ctl_as_postgres(ctl_check_repository, apply);
 	passed &= ctl_as_postgres(ctl_check_adoption, apply);
-	passed = passed && ctl_check_restore(apply);
+	passed = passed && ctl_check_restore(apply) && ctl_confirm_refusals(apply);
 	if (!passed)
 		pg_log_info("nothing was modified");
 	return passed;

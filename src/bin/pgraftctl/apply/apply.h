@@ -96,6 +96,28 @@ extern bool ctl_check_applications(const CtlApply *apply, PGconn *primary);
 /* Creates their roles and databases, and sets their passwords and privileges.  Exits if that fails. */
 extern void ctl_apply_applications(const CtlApply *apply, PGconn *primary);
 
+/* ---- refusals.c ---- */
+
+typedef enum CtlRulesVerdict
+{
+	CTL_RULES_APPLY,
+	CTL_RULES_WAIT,				/* it is not known whom they refuse */
+	CTL_RULES_STOP				/* after an error message */
+} CtlRulesVerdict;
+
+/* Names the connected clients that new shared rules would refuse, if the user has to be asked about them. */
+extern void ctl_look_for_refusals(const CtlApply *apply, PGconn *primary, const char *old, const char *rules);
+
+/* Asks if such clients were named.  Unlike the other functions, it runs as root, which has the terminal. */
+extern bool ctl_confirm_refusals(const CtlApply *apply);
+
+/* Decides whether the new rules may take effect now.  Names the refused clients, unless that has happened. */
+extern CtlRulesVerdict ctl_judge_rules(const CtlApply *apply, PGconn *primary, const char *old,
+									   const char *rules);
+
+/* Warns of each "hba" entry for all roles that admits an application outside its networks. */
+extern void ctl_warn_of_wider_rules(const CtlSpec *spec);
+
 /* ---- cluster_steps.c ---- */
 
 /* Checks that the bundle fits the cluster, if a primary answers. */

@@ -28,7 +28,7 @@ static void apply_settings(const CtlApply *apply, PGconn *primary);
 static bool require_restart(PGconn *primary, const CtlSettings *changes);
 static bool check_rules(const CtlApply *apply, PGconn *primary);
 static bool apply_rules(const CtlApply *apply, PGconn *primary);
-static const char *find_unlisted(const CtlSpec *spec, PGconn *primary);
+static const char *find_unlisted(const CtlSpec *spec, PGconn *primary, bool warns);
 
 bool
 ctl_check_cluster(const CtlApply *apply)
@@ -159,15 +159,24 @@ require_restart(PGconn *primary, const CtlSettings *changes)
 	return false;
 }
 
-/* Lets the members check the file's own rules.  A new machine does not have its CA file yet. */
+/*
+ * Lets the members check the file's own rules, and looks for clients that the new rules refuse.  A new
+ * machine does not have its CA file yet.
+ */
 static bool
 check_rules(const CtlApply *apply, PGconn *primary)
 {
 	const CtlSpec *spec = apply->bundle.spec;
 	CtlShared	shared = ctl_shared_of(apply);
+	const char *old = ctl_read_rules(primary);
+	const char *rules = ctl_with_block(old, ctl_plan_rules(spec, find_unlisted(spec, primary, false)));
 
-	return ctl_spec_get(spec, "hba") == NULL || apply->facts->database != CTL_DATABASE_MEMBER ||
-		ctl_check_rules(&shared, primary, ctl_with_block(ctl_read_rules(primary), ctl_plan_rules(spec, "")));
+	if (ctl_spec_get(spec, "hba") != NULL && apply->facts->database == CTL_DATABASE_MEMBER &&
+		!ctl_check_rules(&shared, primary, rules))
+		return false;
+	if (!apply->facts->is_outdated && !apply->bundle.self->is_witness)
+		ctl_look_for_refusals(apply, primary, old, rules);
+	return true;
 }
 
 static bool
@@ -176,14 +185,19 @@ apply_rules(const CtlApply *apply, PGconn *primary)
 	const CtlSpec *spec = apply->bundle.spec;
 	CtlShared	shared = ctl_shared_of(apply);
 	const char *old = ctl_read_rules(primary);
+	const char *rules = ctl_with_block(old, ctl_plan_rules(spec, find_unlisted(spec, primary, true)));
+	CtlRulesVerdict verdict = ctl_judge_rules(apply, primary, old, rules);
 
-	return ctl_apply_rules(&shared, primary, old,
-						   ctl_with_block(old, ctl_plan_rules(spec, find_unlisted(spec, primary))));
+	ctl_warn_of_wider_rules(spec);
+	if (verdict == CTL_RULES_WAIT)
+		return ctl_report_item(CTL_ITEM_PENDING, "authentication rules",
+							   "apply the bundle again when the cluster can name its clients, or use --yes");
+	return verdict == CTL_RULES_APPLY && ctl_apply_rules(&shared, primary, old, rules);
 }
 
-/* Warns of members that the file lacks, and returns their addresses. */
+/* Returns the addresses of the members that the file lacks. */
 static const char *
-find_unlisted(const CtlSpec *spec, PGconn *primary)
+find_unlisted(const CtlSpec *spec, PGconn *primary, bool warns)
 {
 	PGresult   *rows = ctl_read(primary, "SELECT name, address FROM pgraft_get_nodes() ORDER BY node_id", 0, NULL, CTL_OR_EXIT);
 	const char *addresses = "";
@@ -194,9 +208,11 @@ find_unlisted(const CtlSpec *spec, PGconn *primary)
 
 		if (ctl_find_machine(spec, name) != NULL)
 			continue;
+		addresses = psprintf("%s,%s", addresses, PQgetvalue(rows, row, 1));
+		if (!warns)
+			continue;
 		pg_log_warning("member \"%s\" is not in the cluster file, and stays a member", name);
 		pg_log_warning_hint("To remove it, run: sudo -u postgres pgraftctl remove %s", ctl_shell_word(name));
-		addresses = psprintf("%s,%s", addresses, PQgetvalue(rows, row, 1));
 	}
 	PQclear(rows);
 	return addresses;

@@ -122,6 +122,9 @@ extern int	ctl_plan_restore_variables(const char *configuration, CtlSettings *va
 /* Returns the rules for pg_hba.conf.  `unlisted` has the addresses of members that the file lacks. */
 extern char *ctl_plan_rules(const CtlSpec *spec, const char *unlisted);
 
+/* Returns whether an application may connect only from its networks. */
+extern bool ctl_is_restricted(const CtlApplication *application);
+
 /* ---- plan_cluster.c ---- */
 
 /* Returns the superuser's lines for a password file. */

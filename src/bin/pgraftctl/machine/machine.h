@@ -76,6 +76,8 @@ typedef struct CtlFacts
 	bool		repository_hangs;
 	bool		is_tuned;		/* the member has settings for its size */
 	bool		would_restart;	/* a dry run has found such a setting */
+	bool		has_named_refusals; /* clients that the new rules refuse */
+	bool		may_refuse;		/* the user has agreed to that */
 	CtlAdoption adoption;
 	bool		had_password;	/* the superuser, before the adoption */
 	bool		had_pgbouncer;	/* its service was enabled then */

@@ -1,0 +1,154 @@
+/*-------------------------------------------------------------------------
+ *
+ * refusals.c
+ *	  Names the connected clients that the bundle's rules would refuse, and asks before they take effect.
+ *
+ * The question belongs to the checks, when nothing is changed yet and no lock is held.  The step that changes
+ * the rules looks again, because a client may have connected since, or no primary may have answered.
+ *
+ * Copyright (c) 2026, pgraft contributors
+ *
+ * IDENTIFICATION
+ *	  src/bin/pgraftctl/apply/refusals.c
+ *
+ *-------------------------------------------------------------------------
+ */
+#include "pgraftctl.h"
+
+#include "pgraft/hba_text.h"
+
+#include "apply/apply.h"
+#include "cluster/cluster.h"
+#include "conf/conf.h"
+
+#define UNDEFINED_FUNCTION "42883"
+
+/* A proxy that has not answered has no address. */
+#define CLIENTS \
+	"SELECT DISTINCT proxy, address, database, role" \
+	" FROM pgraft_refused_clients(convert_to($1, getdatabaseencoding())) ORDER BY 4, 3, 2, 1"
+
+typedef struct Refusals
+{
+	char	   *clients;		/* a line for each */
+	char	   *doubts;			/* a line for each reason why there may be
+								 * more */
+} Refusals;
+
+static Refusals find_refusals(PGconn *primary, const char *old, const char *rules);
+static void print_refusals(Refusals refusals);
+
+void
+ctl_look_for_refusals(const CtlApply *apply, PGconn *primary, const char *old, const char *rules)
+{
+	Refusals	refusals;
+
+	if (apply->options->yes || apply->options->check || apply->facts->has_named_refusals)
+		return;
+	refusals = find_refusals(primary, old, rules);
+	apply->facts->has_named_refusals = refusals.clients[0] != '\0';
+	if (apply->facts->has_named_refusals)
+		print_refusals(refusals);
+}
+
+bool
+ctl_confirm_refusals(const CtlApply *apply)
+{
+	apply->facts->may_refuse = apply->facts->has_named_refusals &&
+		ctl_confirm(apply->options, "These clients will be refused at their next login.  Continue?");
+	return apply->facts->may_refuse || !apply->facts->has_named_refusals;
+}
+
+CtlRulesVerdict
+ctl_judge_rules(const CtlApply *apply, PGconn *primary, const char *old, const char *rules)
+{
+	Refusals	refusals;
+
+	if (apply->facts->may_refuse)
+		return CTL_RULES_APPLY;
+	refusals = find_refusals(primary, old, rules);
+	print_refusals(refusals);
+	if (refusals.clients[0] == '\0')
+		return refusals.doubts[0] == '\0' || apply->options->yes ? CTL_RULES_APPLY : CTL_RULES_WAIT;
+	if (apply->options->yes || apply->options->check)
+		return CTL_RULES_APPLY;
+	pg_log_error("the rules were not changed, because they would refuse these clients");
+	pg_log_error_hint("Repeat the command to be asked, or use --yes to confirm.");
+	return CTL_RULES_STOP;
+}
+
+/* Asks the primary, which asks the proxies.  Exits if that fails. */
+static Refusals
+find_refusals(PGconn *primary, const char *old, const char *rules)
+{
+	Refusals	refusals = {"", ""};
+	PGresult   *rows;
+
+	if (strcmp(old, rules) == 0)
+		return refusals;
+	rows = ctl_try_query(primary, CLIENTS, 1, &rules, CTL_LONG_SECONDS);
+	if (ctl_has_state(rows, UNDEFINED_FUNCTION))
+		refusals.doubts = strstr(rules, PGRAFT_HBA_CLIENT_NETWORK) == NULL ? "" :
+			"The primary is not upgraded, or still needs \"ALTER EXTENSION pgraft UPDATE\".\n";
+	else if (PQresultStatus(rows) != PGRES_TUPLES_OK)
+		exit(ctl_report(primary, rows));
+	for (int row = 0; row < PQntuples(rows); row++)
+	{
+		const char *proxy = PQgetvalue(rows, row, 0);
+
+		if (PQgetisnull(rows, row, 1))
+			refusals.doubts = psprintf("%sProxy \"%s\" does not list its clients.  After an upgrade, run there: sudo systemctl restart pgraft-proxy\n",
+									   refusals.doubts, proxy);
+		else
+			refusals.clients = psprintf("%srole \"%s\" in database \"%s\" from %s, %s\n", refusals.clients,
+										PQgetvalue(rows, row, 3), PQgetvalue(rows, row, 2),
+										PQgetvalue(rows, row, 1),
+										proxy[0] != '\0' ? psprintf("through proxy \"%s\"", proxy) : "connected to the primary");
+	}
+	PQclear(rows);
+	return refusals;
+}
+
+static void
+print_refusals(Refusals refusals)
+{
+	fflush(stdout);
+	if (refusals.clients[0] != '\0')
+	{
+		pg_log_warning("the new rules refuse these connected clients:");
+		for (const char *line; *(line = strsep(&refusals.clients, "\n")) != '\0';)
+			pg_log_warning_detail("%s", line);
+		pg_log_warning_hint("To keep a client, add its address to its application's \"networks\", and create new bundles.");
+	}
+	if (refusals.doubts[0] != '\0')
+	{
+		pg_log_warning("the new rules may refuse connected clients that cannot be named");
+		for (const char *line; *(line = strsep(&refusals.doubts, "\n")) != '\0';)
+			pg_log_warning_detail("%s", line);
+	}
+}
+
+void
+ctl_warn_of_wider_rules(const CtlSpec *spec)
+{
+	foreach_application(one, spec)
+	{
+		/*
+		 * no role has the empty name, so a rule that names this one is not
+		 * reported
+		 */
+		CtlLogin	anybody = {one->database, "", "", NULL};
+
+		for (int i = 0; i < spec->n_entries && ctl_is_restricted(one); i++)
+		{
+			const char *rule = spec->entries[i].value;
+			const char *method;
+
+			if (strcmp(spec->entries[i].key, "hba") != 0 || (method = ctl_hba_method(rule, &anybody)) == NULL ||
+				strcmp(method, CTL_UNKNOWN_METHOD) == 0)
+				continue;
+			pg_log_warning("the rule \"%s\" admits role \"%s\" whatever its \"networks\" are", rule, one->role);
+			pg_log_warning_hint("In the cluster file, let that rule name the roles for which it is meant.");
+		}
+	}
+}
