@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # A restore passes over a cold backup, a timeline that has left out commits before its target, a timeline of another
-# origin, and a repository that does not answer.
+# origin, and a repository that does not answer.  A crash at the end of its recovery does not take it past the target.
 
 use strict;
 use warnings FATAL => 'all';
@@ -37,6 +37,7 @@ archive_all(1);
 my @open = (qw(scratch open), $scratch, '-D', $data{1}, '--target-time', $target);
 
 succeeds(\@open, qr/from backup $online /, 'a target after a cold backup');
+crash_at_end();
 other_timelines();
 dead_repository();
 done_testing();
@@ -45,6 +46,27 @@ END
 {
 	local $? = 0;
 	pgraftctl(qw(scratch remove), $scratch) if $scratch;
+}
+
+# PostgreSQL runs "restore_command" once more after it has removed recovery.signal.  That call kills the checkpointer.
+sub crash_at_end
+{
+	my $killed = "$directory/killed";
+
+	append_to_file("$directory/fetch", <<"SCRIPT");
+#!/bin/sh
+if test ! -e recovery.signal && mkdir $killed; then
+	kill -KILL \$(pgrep -f checkpointer -P \$(head -n 1 postmaster.pid))
+	while test -d $killed; do sleep 0.1; done
+fi
+exec pgbackrest "\$@"
+SCRIPT
+	chmod(0700, "$directory/fetch");
+	local $ENV{PGBACKREST_CMD} = "$directory/fetch";
+	refused(\@open, 1, qr/stopped at the end of its recovery.*retry the command/s, 'a crash at the end of recovery');
+	succeeds(\@open, qr/is running/, 'the retry');
+	is(scratch_query($scratch, $ROWS), '1 2', 'the data ends at the target');
+	return;
 }
 
 # The history files stand in for a failover within a segment, and for a recovery that has taken a number twice.

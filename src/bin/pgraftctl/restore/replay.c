@@ -145,17 +145,27 @@ ctl_replay_archive(CtlReplay *replay)
 	return true;
 }
 
-/* Runs the recovery, and continues it if it has failed after the source had raised a limit. */
+/*
+ * Runs the recovery, and continues it if it has failed after the source had raised a limit.  PostgreSQL
+ * removes recovery.signal before the end, and a start without that file would pass the target.
+ */
 static bool
 recover(CtlReplay *replay)
 {
 	const CtlRecovery *recovery = &replay->recovery;
+	bool		had_signal = ctl_exists(replay->directory, "recovery.signal");
 
 	if (!ctl_write_file(psprintf("%s/" HBA_FILE, replay->directory), "local all all trust\n", 0600))
 		return false;
 	ctl_progress("Replaying the archive ...\n");
 	while (!run_recovery(replay))
 	{
+		if (had_signal && !ctl_exists(replay->directory, "recovery.signal"))
+		{
+			pg_log_error("the server has stopped at the end of its recovery");
+			pg_log_error_hint("See its messages above, and retry the command.");
+			return false;
+		}
 		if (!ctl_end_requested && ctl_raise_limits(&replay->limits, replay->directory))
 		{
 			ctl_progress("Continuing with the higher limits that the WAL has recorded ...\n");
@@ -172,7 +182,10 @@ recover(CtlReplay *replay)
 	return true;
 }
 
-/* Starts the server, and waits without a limit.  Without hot standby, it is ready only after recovery. */
+/*
+ * Starts the server, and waits without a limit.  Without hot standby, it is ready only after recovery.  It
+ * must not restart itself after a crash, when recovery.signal may be gone.
+ */
 static bool
 run_recovery(CtlReplay *replay)
 {
@@ -181,7 +194,8 @@ run_recovery(CtlReplay *replay)
 	CtlSettings settings = ctl_isolating_settings(replay);
 	char	  **argv = ctl_more_arguments(CTL_WORDS(ctl_find_program("postgres"), "-D", directory),
 										  CTL_WORDS("--unix_socket_directories=.", "--hot_standby=off",
-													"--recovery_target_action=promote", "--recovery_min_apply_delay=0"));
+													"--recovery_target_action=promote", "--recovery_min_apply_delay=0",
+													"--restart_after_crash=off"));
 
 	if (fetch != NULL && replay->recovery.repositories != NULL)
 		fetch = ctl_restrict_command(fetch, replay->recovery.repositories);
