@@ -51,6 +51,22 @@ extern bool pgraft_ha_recovery_has_begun(void);
 /* Undoes the promotion that the marker stands for and returns true, unless recovery has ended since. */
 extern bool pgraft_ha_undo_promotion(const char *marker);
 
+/* Removes the WAL of a timeline that was begun at `fork`, and then its history file if there is one. */
+extern void pgraft_ha_remove_timeline(TimeLineID timeline, XLogRecPtr fork);
+
+/* ---- restore_end.c; `timeline` is the one that begins where the restore's recovery ends ---- */
+/* Durably marks that recovery is about to end.  In the startup process, after redo. */
+extern void pgraft_ha_mark_restore_end(TimeLineID timeline);
+
+/* Repeats or completes a restore that was interrupted after that.  In the postmaster. */
+extern void pgraft_ha_resume_restore(void);
+
+/* Adds the timeline to the request of pgraftctl, if that lacks one, and removes the marker. */
+extern void pgraft_ha_complete_restore(TimeLineID timeline);
+
+/* Returns whether this server recovers as no standby does, or has not completed that. */
+extern bool pgraft_ha_restore_is_unfinished(void);
+
 /* ---- spare_segments.c ---- */
 typedef struct PgraftSegment
 {

@@ -13,6 +13,9 @@
 /* In the data directory: what a standby needs to be converted in place (pgraftctl's upgrade/kit.c). */
 #define PGRAFT_UPGRADE_KIT "pgsql_tmp.kit"
 
+/* In the data directory: stands for recovery.signal while a restore ends (src/hooks/restore_end.c). */
+#define PGRAFT_RESTORE_END_FILE "pgraft.restore_end"
+
 /* How long a new primary holds its clients at most, for statistics and a standby. */
 #define PGRAFT_UPGRADE_HOLD_SECONDS 15
 

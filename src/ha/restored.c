@@ -50,9 +50,9 @@ pgraft_ha_is_restoring(void)
 {
 	static int	restoring = -1;
 
-	/* both files stay as the postmaster left them until recovery ends */
+	/* the answer changes only when this process completes the restore */
 	if (restoring < 0)
-		restoring = access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0;
+		restoring = pgraft_ha_restore_is_unfinished();
 	return recoveryTarget != RECOVERY_TARGET_UNSET || restoring == 1;
 }
 
@@ -92,18 +92,13 @@ void
 pgraft_ha_record_restored(void)
 {
 	static bool recorded = false;
-	PgraftRestoreRequest request;
 
 	if (recorded)
 		return;
-	request = read_request();
-	if (request.kind >= PGRAFT_RESTORE_BACK)
+	if (read_request().kind >= PGRAFT_RESTORE_BACK)
 		pgraft_ha_drop_logical_slots();
-	if (pgraft_ha_is_restoring() && request.kind != PGRAFT_RESTORE_NONE && request.timeline == 0)
-	{
-		request.timeline = GetWALInsertionTimeLine();
-		pgraft_ha_create_file(pgraft_ha_path(PGRAFT_FILE_RESTORED), pgraft_format_restore_request(&request));
-	}
+	if (pgraft_ha_is_restoring())
+		pgraft_ha_complete_restore(GetWALInsertionTimeLine());
 	recorded = true;
 }
 

@@ -44,7 +44,8 @@
 static bool find_own_fork(TimeLineID timeline, TimeLineID parent, XLogRecPtr *fork);
 static bool has_only_end_of_recovery(TimeLineID timeline, XLogRecPtr fork);
 static void restore_last_segment(TimeLineID timeline, XLogRecPtr fork);
-static void remove_timeline(TimeLineID timeline, TimeLineID parent);
+static void remove_promoted(TimeLineID timeline, TimeLineID parent);
+static void remove_history(TimeLineID timeline);
 static void remove_wal(TimeLineID timeline, XLogRecPtr from);
 
 /* The marker names the timeline on which recovery ends. */
@@ -74,7 +75,7 @@ pgraft_ha_undo_promotion(const char *marker)
 	}
 	remove_wal(findNewestTimeLine(own) + 1, control->minRecoveryPoint);
 	while ((newest = findNewestTimeLine(own)) > own)
-		remove_timeline(newest, own);
+		remove_promoted(newest, own);
 	ereport(LOG,
 			(errmsg("the promotion of this server on timeline %u was not finished", own)));
 	(void) durable_unlink(marker, FATAL);
@@ -139,7 +140,7 @@ restore_last_segment(TimeLineID timeline, XLogRecPtr fork)
 
 /* Removes the history file of a timeline, and the WAL that the promotion has written on it. */
 static void
-remove_timeline(TimeLineID timeline, TimeLineID parent)
+remove_promoted(TimeLineID timeline, TimeLineID parent)
 {
 	char		history[MAXPGPATH];
 	XLogRecPtr	fork;
@@ -147,8 +148,26 @@ remove_timeline(TimeLineID timeline, TimeLineID parent)
 	TLHistoryFilePath(history, timeline);
 	if (!pgraft_is_placeholder(history) && find_own_fork(timeline, parent, &fork))
 		remove_wal(timeline, fork);
+	remove_history(timeline);
+}
+
+void
+pgraft_ha_remove_timeline(TimeLineID timeline, XLogRecPtr fork)
+{
+	remove_wal(timeline, fork);
+	remove_history(timeline);
+}
+
+/* Removes the history file of a timeline, if it exists, and withdraws it from the archiver. */
+static void
+remove_history(TimeLineID timeline)
+{
+	char		history[MAXPGPATH];
+
+	TLHistoryFilePath(history, timeline);
 	XLogArchiveCleanup(last_dir_separator(history) + 1);
-	(void) durable_unlink(history, FATAL);
+	if (access(history, F_OK) == 0)
+		(void) durable_unlink(history, FATAL);
 }
 
 /*

@@ -16,8 +16,6 @@
  */
 #include "postgres.h"
 
-#include <unistd.h>
-
 #include "access/xlog.h"
 #include "access/xlog_internal.h"
 #include "access/xlogrecovery.h"
@@ -102,7 +100,7 @@ pgraft_ha_check_member_may_stream(void)
 		(void) GetXLogReplayRecPtr(&timeline);
 	else
 		timeline = GetWALInsertionTimeLine();
-	if ((access("recovery.signal", F_OK) == 0 && access("standby.signal", F_OK) != 0) ||
+	if (pgraft_ha_restore_is_unfinished() ||
 		(document->phase != PGRAFT_HA_FOLLOWING && timeline != 0 &&
 		 pgraft_ha_timeline_is_restored(timeline)))
 		ereport(FATAL,

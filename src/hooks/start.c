@@ -14,7 +14,8 @@
  * checkpoint.  The first start after "pgraftctl adopt" works the same way if the server
  * last ran with wal_level = minimal, after which PostgreSQL refuses to be a standby.
  *
- * A promotion that PostgreSQL did not finish is undone (promotion_undo.c).
+ * A promotion that PostgreSQL did not finish is undone (promotion_undo.c), and the recovery of such a
+ * restore is repeated (restore_end.c).
  *
  * A standby that ended while it received the first segment of a new timeline has a part of
  * that segment only.  The startup process prefers it to the complete one of the timeline
@@ -137,6 +138,7 @@ enter_standby_mode(void)
 				(errcode_for_file_access(),
 				 errmsg("could not remove file \"%s\": %m", PROMOTE_SIGNAL)));
 
+	pgraft_ha_resume_restore();
 	if (decide_on_target())
 	{
 		pgraft_ha_open_archive();

@@ -42,6 +42,7 @@
 #include "pgraft/restore_policy.h"
 
 static void end_redo(void);
+static TimeLineID skip_for_restore(void);
 static TimeLineID last_known_timeline(void);
 static bool is_skipped(TimeLineID timeline);
 static bool write_placeholder(TimeLineID timeline, const char *text);
@@ -55,25 +56,27 @@ pgraft_ha_install_timeline_skip(void)
 	RmgrTable[RM_XLOG_ID].rm_cleanup = end_redo;
 }
 
-/*
- * Skips timelines for a recovery that is no standby's, just before PostgreSQL chooses its number.  The
- * archive may lack the cluster's newest timelines, and the cluster can have further promotions until it
- * continues with this data.
- */
+/* Prepares the end of a recovery that is no standby's, just before PostgreSQL chooses its timeline. */
 static void
 end_redo(void)
 {
-	TimeLineID	known;
-	TimeLineID	archived;
-	TimeLineID	last;
-
 	if (next_rm_cleanup != NULL)
 		next_rm_cleanup();
-	if (!ArchiveRecoveryRequested || StandbyMode || pgraft_ha_shared == NULL ||
-		(known = last_known_timeline()) == 0)
-		return;
-	archived = findNewestTimeLine(recoveryTargetTLI);
-	last = Max(known, archived) + PGRAFT_RESTORE_MARGIN;
+	if (ArchiveRecoveryRequested && !StandbyMode && pgraft_ha_shared != NULL)
+		pgraft_ha_mark_restore_end(skip_for_restore());
+}
+
+/*
+ * Skips timelines for a restore, and returns the one that PostgreSQL will choose.  The archive may lack the
+ * cluster's newest timelines, and the cluster can have further promotions until it continues with this data.
+ */
+static TimeLineID
+skip_for_restore(void)
+{
+	TimeLineID	known = last_known_timeline();
+	TimeLineID	archived = findNewestTimeLine(recoveryTargetTLI);
+	TimeLineID	last = known != 0 ? Max(known, archived) + PGRAFT_RESTORE_MARGIN : archived;
+
 	for (TimeLineID timeline = archived + 1; timeline <= last; timeline++)
 	{
 		char		name[MAXFNAMELEN];
@@ -82,6 +85,7 @@ end_redo(void)
 		if (write_placeholder(timeline, PGRAFT_PLACEHOLDER) && XLogArchivingActive())
 			XLogArchiveNotify(name);
 	}
+	return findNewestTimeLine(last) + 1;
 }
 
 /* Returns the last timeline that this member knows of, or 0.  Its document may not be loaded yet. */

@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/restored.h"
+
 #include "datadir/datadir.h"
 #include "datadir/recovery_settings.h"
 
@@ -37,6 +39,13 @@ ctl_without_restriction(const char *text)
 	return text;
 }
 
+/* The marker is tested last, because it is created before the signal file is removed. */
+bool
+ctl_is_restoring(const char *data_directory)
+{
+	return ctl_exists(data_directory, "recovery.signal") || ctl_exists(data_directory, PGRAFT_RESTORE_END_FILE);
+}
+
 /* The server reports no pending restart for this (src/hooks/start.c). */
 void
 ctl_forget_target(const char *data_directory)
@@ -45,7 +54,7 @@ ctl_forget_target(const char *data_directory)
 	const char *text = ctl_read_or_empty(path);
 	const char *edited = ctl_without_restriction(text);
 
-	if (ctl_exists(data_directory, "recovery.signal"))
+	if (ctl_is_restoring(data_directory))
 		return;
 	if (edited != text && !ctl_replace_file(path, edited))
 		pg_log_error_hint("Remove the last \"restore_command\" from \"%s\".", path);

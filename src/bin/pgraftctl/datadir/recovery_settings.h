@@ -21,6 +21,9 @@ extern char *ctl_restrict_command(const char *command, const char *repositories)
  */
 extern const char *ctl_without_restriction(const char *text);
 
+/* Returns whether a recovery is requested or unfinished.  recovery.signal goes before its end. */
+extern bool ctl_is_restoring(const char *data_directory);
+
 /*
  * Takes back that entry and the recovery target after its recovery has ended, so that later backups lack
  * it.

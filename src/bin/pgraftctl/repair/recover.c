@@ -34,6 +34,7 @@
 								 * ended by then */
 
 static int	run_recover(CtlOptions *options);
+static bool await_demotion(PGconn *connection, const CtlOptions *options);
 static void make_cluster(PGconn *connection, const CtlOptions *options);
 static void become_primary(PGconn *connection, const CtlOptions *options, const char *began_at);
 static bool report_dead_recovery(const char *data_directory);
@@ -61,13 +62,15 @@ run_recover(CtlOptions *options)
 {
 	PGconn	   *connection;
 	CtlLocalMember member;
+	bool		restores = ctl_is_restoring(options->data_directory);
 
 	ctl_exit_unless(ctl_admit_command(options->data_directory, PGRAFT_FOR_RECOVER, &member));
 	ctl_exit_unless(ctl_start_member(member.directory, PGRAFT_FOR_RECOVER, NULL, options->timeout_seconds));
 	connection = ctl_wait_for_own(options);
 	ctl_exit_unless(connection != NULL);
 	ctl_close_at_exit(connection);
-	ctl_exit_unless(ctl_check_library(connection, NULL) && ctl_has_reached_target(connection, options));
+	ctl_exit_unless(ctl_check_library(connection, NULL) && ctl_has_reached_target(connection, options) &&
+					(!restores || await_demotion(connection, options)));
 	ctl_recover(connection, options);
 
 	/* in mode consensus a standby still stops at its target */
@@ -75,6 +78,33 @@ run_recover(CtlOptions *options)
 		ctl_forget_target(options->data_directory);
 	printf("Done.  To add members, run \"pgraftctl join\" with empty directories.\n");
 	return ctl_resume_supervision(options->data_directory, options->timeout_seconds, CTL_OK);
+}
+
+/*
+ * Waits until a server whose restore has ended is a standby, and connects again.  Only a cluster in HA mode
+ * demotes it.  Returns false after an error message.
+ */
+static bool
+await_demotion(PGconn *connection, const CtlOptions *options)
+{
+	static const char *const is_settled =
+		"SELECT WHERE pg_is_in_recovery() OR (pgraft_get_worker_state() <> 'starting'"
+		" AND NOT EXISTS (SELECT FROM pg_stat_pgraft_ha WHERE phase <> 'none'))";
+	CtlWait		wait = ctl_begin_wait("the restored server to become a standby",
+									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
+
+	do
+	{
+		if (PQstatus(connection) != CONNECTION_OK)
+			ctl_reset(connection);
+		if (PQntuples(ctl_try_query(connection, is_settled, 0, NULL, CTL_ANSWER_SECONDS)) > 0)
+			return true;
+	} while (ctl_keep_waiting(&wait));
+	if (ctl_end_requested)
+		return false;
+	pg_log_error("the server in \"%s\" has ended its recovery, but did not become a standby in time", options->data_directory);
+	pg_log_error_hint("See the server log \"%s\", and retry the command.", ctl_server_log(options->data_directory));
+	return false;
 }
 
 PGconn *
@@ -103,20 +133,16 @@ ctl_wait_for_own(const CtlOptions *options)
 	return NULL;
 }
 
-/*
- * PostgreSQL removes the signal file at the end of such a recovery.  It pauses at the target
- * unless it is configured otherwise, so that somebody can inspect the data.
- */
+/* By default PostgreSQL pauses at the target, so that somebody can inspect the data. */
 bool
 ctl_has_reached_target(PGconn *connection, const CtlOptions *options)
 {
-	char	   *recovers = psprintf("%s/recovery.signal", options->data_directory);
 	const char *follows = ctl_paths(options->data_directory)->standby_signal;
 	CtlWait		wait = ctl_begin_wait("recovery to reach its target",
 									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	bool		paused = false;
 
-	while (access(recovers, F_OK) == 0 && access(follows, F_OK) != 0)
+	while (ctl_is_restoring(options->data_directory) && access(follows, F_OK) != 0)
 	{
 		char	   *state = ctl_value(ctl_try_query(connection, "SELECT CASE WHEN pg_catalog.pg_is_in_recovery()"
 													" THEN pg_catalog.pg_get_wal_replay_pause_state() END", 0, NULL, CTL_ANSWER_SECONDS));
@@ -152,7 +178,7 @@ report_dead_recovery(const char *data_directory)
 bool
 ctl_recovery_has_died(const char *data_directory)
 {
-	return !ctl_server_is_running(data_directory) && ctl_exists(data_directory, "recovery.signal");
+	return !ctl_server_is_running(data_directory) && ctl_is_restoring(data_directory);
 }
 
 /*

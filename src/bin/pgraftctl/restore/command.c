@@ -272,7 +272,7 @@ find_restored(const char *data_directory, uint32 *timeline)
 	ControlFileData control = {0};
 
 	*timeline = 0;
-	if (!follows && ctl_exists(data_directory, "recovery.signal"))
+	if (!follows && ctl_is_restoring(data_directory))
 		return true;
 	memset(&own, 0, sizeof(own));
 	if (running)

@@ -94,7 +94,7 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 		pg_log_error("the restore was cancelled, and the other members keep their data");
 	pg_log_error_hint(ctl_end_requested ? "Repeat the command, with the same or another target." :
 					  "Retry the command, perhaps with an older backup.");
-	if (ctl_exists(directory, CTL_CONTROL_FILE) && !ctl_exists(directory, "recovery.signal"))
+	if (ctl_exists(directory, CTL_CONTROL_FILE) && !ctl_is_restoring(directory))
 		pg_log_error_hint("To continue with this member's data instead, run: %s start -D %s", ctl_program(),
 						  ctl_shell_word(directory));
 	else
@@ -189,7 +189,7 @@ plan_saved_copy(InPlace *restore)
 		"To do without that copy, first start a majority of the members.";
 	ControlFileData control;
 
-	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_exists(directory, "recovery.signal") ||
+	if (!ctl_exists(directory, CTL_CONTROL_FILE) || ctl_is_restoring(directory) ||
 		(ctl_read_control(directory, &control) == CTL_CONTROL_GOOD &&
 		 ctl_was_restored(directory,
 						  Max(control.checkPointCopy.ThisTimeLineID, control.minRecoveryPointTLI))))

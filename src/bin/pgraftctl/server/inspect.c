@@ -14,6 +14,7 @@
 
 #include <unistd.h>
 
+#include "datadir/recovery_settings.h"
 #include "server/gate.h"
 
 static void inspect_journals(CtlLocalMember *member);
@@ -106,7 +107,7 @@ inspect_membership(CtlLocalMember *member)
 		!ctl_start_overrides("data_directory");
 	has[PGRAFT_HAS_UNMET_CLAIM] = !ctl_meets_claim(directory) &&
 		!ctl_start_overrides("shared_preload_libraries") && !ctl_start_overrides("pgraft.mode");
-	has[PGRAFT_HAS_UNFINISHED_RESTORE] = ctl_exists(directory, "recovery.signal") ||
+	has[PGRAFT_HAS_UNFINISHED_RESTORE] = ctl_is_restoring(directory) ||
 		pgraft_member_file_exists(consensus, PGRAFT_FILE_RESTORED);
 	member->is_witness = pgraft_member_file_exists(consensus, PGRAFT_FILE_WITNESS);
 	if (!ctl_read_identity_in(consensus, &member->identity, &member->errors[PGRAFT_HAS_DAMAGED_IDENTITY]))

@@ -40,7 +40,7 @@ ctl_start_supervised(CtlSupervisor *supervisor)
 
 	server->pid = ctl_server_pid(directory);
 	server->had_started = ctl_has_started(directory);
-	server->restores = ctl_exists(directory, "recovery.signal") ||
+	server->restores = ctl_is_restoring(directory) ||
 		pgraft_member_file_exists(supervisor->host.consensus_directory, PGRAFT_FILE_RESTORED);
 	server->is_taken_over = ctl_is_server(server->pid, directory);
 	if (server->is_taken_over)
@@ -48,7 +48,7 @@ ctl_start_supervised(CtlSupervisor *supervisor)
 		pg_log_info("taking over the server in \"%s\", process %d", directory, (int) server->pid);
 		return true;
 	}
-	if (ctl_exists(directory, "recovery.signal") && ctl_read_target(directory) != NULL &&
+	if (ctl_is_restoring(directory) && ctl_read_target(directory) != NULL &&
 		!pgraft_member_file_exists(supervisor->host.consensus_directory, PGRAFT_FILE_RESTORED))
 		ctl_report_restored(directory);
 	pg_log_info("starting the server in \"%s\"", directory);
