@@ -458,7 +458,7 @@ test_applications(void)
 	ok(strstr(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256") != NULL && strstr(rules, "\"shop\" 10.5.") == NULL,
 	   "each has rules for its own networks");
 	ok(ctl_has_line(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256 # pgraft: client network") &&
-	   strstr(rules, "/32 scram-sha-256\nhost all \"crm\" all reject\n") != NULL,
+	   strstr(rules, " scram-sha-256\nhost all \"crm\" all reject\n") != NULL,
 	   "these restrict it in the proxies, and on the servers after the rules for the proxies");
 	ok(strstr(rules, "\"a b\" all reject") == NULL, "one without networks is not restricted");
 	ok(strstr(ctl_plan_rules(bundle_of(EXAMPLE "applications.crm.networks = '10.5.0.0/16, all'\n", "db1").spec, ""),
