@@ -78,6 +78,7 @@ nav:
       - Sites:
           - Member roles and sites: deploy/member-roles.md
           - A second site: deploy/second-site.md
+          - A second site by hand: deploy/manual-sites.md
           - Standby cluster: deploy/standby-cluster.md
   - Operate:
       - Troubleshooting: operate/troubleshooting.md

@@ -44,6 +44,15 @@ settings.log_line_prefix = '%m '' $$ \\'
 settings.shared_preload_libraries = 'pgraft, library_of_members'
 settings.library_of_members.size = 1
 settings.temp_tablespaces = tablespace_of_members
+members.db1.settings.statement_timeout = 1min
+members.db1.settings.max_replication_slots = 30       # bad
+members.db1.settings.pgraft.synchronous_mode = async  # bad
+members.db1.settings.pgraft.failover_priority = high  # bad
+members.db2.settings.pgraft.failover_priority = 3
+members.db2.settings.pgraft.primary_candidate = off
+members.db2.settings.port = 5433                      # bad
+members.db3.settings.recovery_min_apply_delay = 1h
+members.db3.settings.work_mem = 1gb                   # bad
 proxy.pool_sise = 1                                   # bad
 CONF
 my @lines = split(/^/, $checked);
@@ -103,7 +112,19 @@ command_ok([qw(openssl verify -CAfile old-ca.crt secrets/members/db1.crt)], 'the
 command_ok([qw(openssl verify -CAfile secrets/members/ca.crt old.crt)], 'the renewed CA accepts an old certificate');
 
 put('shop.conf', $example =~ s/db1=10.77.0.1/a=10.77.0.9/r);
-command_checks_all(\@bundle, 0, [qr/a.bundle is for member 4 .*db2.bundle is for member 2 /s], [qr/not valid for "10.77.0.9"/], 'ids do not follow the list');
+command_checks_all(\@bundle, 0, [qr/a.bundle is for member 4 .*db2.bundle is for member 2 /s], [qr/\A\z/], 'ids do not follow the list');
+
+my ($sites) = slurp_file("$ENV{PGRAFT_SOURCE}/docs/deploy/second-site.md") =~ /^```ini\n(.*?)^```/ms;
+my $two_sites = $example =~ s/^(?:members|proxy.address).*\n//mgr . $sites . "applications.CRM.networks = all\n";
+%first = secrets();
+put('shop.conf', $two_sites);
+command_checks_all(\@bundle, 0, [qr/application.crm.password/], [qr/\A\z/], 'a second site and application are accepted');
+command_like([qw(openssl x509 -noout -checkip 10.88.0.100 -in secrets/proxies/front.crt)], qr/does match/,
+	"the proxies' certificate gets the new virtual IP unasked");
+is(join(' ', grep { $first{$_} && !/bundle|manifest/ } split(' ', changed())), 'proxies/front.crt', 'no other secret changes');
+ok(index(slurp_file('secrets/db6.bundle'), slurp_file('secrets/application.crm.password')) >= 0, 'the bundles have the new password');
+put('shop.conf', $two_sites =~ s/db2, db3/db2/r =~ s/'db5, db6'/'db3, db5, db6'/r);
+command_checks_all(\@bundle, 0, [], [qr/cannot fail over.*standby site do not count/s], 'only the first site counts for a failover');
 
 unlink(glob('secrets/*/ca.key'));
 %first = secrets();

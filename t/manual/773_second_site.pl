@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
-# The page "A second site" works as printed, on five machines: from the cluster of "Manual
-# setup" to two sites, through a drill, to the other site and back.
+# The page "A second site without a cluster file" works as printed, on five machines: from the cluster of
+# "Manual setup" to two sites, through a drill, to the other site and back.
 
 use strict;
 use warnings FATAL => 'all';
@@ -14,7 +14,7 @@ use Test::More;
 
 # each machine's user may change its firewall
 make_machines(sub { return qq{sudo() { "\$@"; }; export -f sudo\n}; });
-for my $page (qw(deploy/manual-setup deploy/second-site))
+for my $page (qw(deploy/manual-setup deploy/manual-sites))
 {
 	my @blocks = blocks(page($page));
 
@@ -50,13 +50,13 @@ sub check_first_site
 	my @rows = ('| 1 | db1 | 10.77.0.1:5432 | primary | steady | 2 | | | t | | site=east |',
 		map { "| $_ | db$_ | 10.77.0.$_:5432 | standby | streaming | 2 | 0 bytes | 0 bytes | t | | site=east |" } 2, 3);
 
-	return step('deploy/second-site', { where => 'server 1', text => "pgraftctl status -D ~/ha\n", wanted => \@rows });
+	return step('deploy/manual-sites', { where => 'server 1', text => "pgraftctl status -D ~/ha\n", wanted => \@rows });
 }
 
 # The trial and the drill use the same directory as these members.
 sub check_misplaced_deletions
 {
-	for my $page (qw(deploy/second-site start/quick-start start/tutorial))
+	for my $page (qw(deploy/manual-sites start/quick-start start/tutorial))
 	{
 		my $delete = block_with(page($page), qr/\brm -r/);
 
@@ -71,7 +71,7 @@ sub check_misplaced_deletions
 
 sub check_misplaced_drill
 {
-	run_in('server 1', block_with(page('deploy/second-site'), qr/iptables -I/));
+	run_in('server 1', block_with(page('deploy/manual-sites'), qr/iptables -I/));
 	unlike((run_in('server 1', "iptables -S; cat ~/ha/postgresql.auto.conf\n"))[1], qr/multiport|archive_command/,
 		'the first block of the drill changes nothing on the primary');
 	return;

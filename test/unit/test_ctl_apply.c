@@ -59,7 +59,7 @@ static const char *
 plan_of(const char *text, const char *member, bool with_secrets)
 {
 	CtlBundle	bundle = bundle_of(text, member);
-	CtlHost		host = {"/data", "ens3", read_template, 24, "/w \"50%\"\nUser=root", NULL};
+	CtlHost		host = {"/data", "ens3", read_template, 24, "/w \"50%\"\nUser=root", NULL, false};
 	const char *all = "";
 
 	bundle.parts[CTL_PART_CA] = bundle.parts[CTL_PART_PROXY_CA] = "public";

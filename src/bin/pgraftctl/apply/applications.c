@@ -34,13 +34,13 @@
  */
 #define GRANTS \
 	"SELECT format('GRANT CONNECT ON DATABASE %I TO %I;', current_database(), $1::text) || string_agg(g, ';') FROM (" \
-	"SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s TO %I', $2::text, p, $1)" \
+	"SELECT format('ALTER DEFAULT PRIVILEGES FOR ROLE %I GRANT %s TO %I', $2::text, p, $1::text)" \
 	" FROM unnest(ARRAY['SELECT ON TABLES', 'SELECT ON SEQUENCES', 'USAGE ON SCHEMAS']) p" \
-	" UNION ALL SELECT format('GRANT USAGE ON SCHEMA %I TO %I', n.nspname, $1) FROM pg_namespace n" \
-	" WHERE n.nspname !~ '^pg_' AND (pg_get_userbyid(n.nspowner) = $2 OR n.nspname = 'public' OR" \
-	" EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND pg_get_userbyid(relowner) = $2))" \
-	" UNION ALL SELECT format('GRANT SELECT ON %s.%I TO %I', relnamespace::regnamespace, relname, $1) FROM pg_class" \
-	" WHERE pg_get_userbyid(relowner) = $2 AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relpersistence <> 't') s (g)"
+	" UNION ALL SELECT format('GRANT USAGE ON SCHEMA %I TO %I', n.nspname, $1::text) FROM pg_namespace n" \
+	" WHERE n.nspname !~ '^pg_' AND (pg_get_userbyid(n.nspowner) = $2::text OR n.nspname = 'public' OR" \
+	" EXISTS (SELECT FROM pg_class WHERE relnamespace = n.oid AND pg_get_userbyid(relowner) = $2::text))" \
+	" UNION ALL SELECT format('GRANT SELECT ON %s.%I TO %I', relnamespace::regnamespace, relname, $1::text) FROM pg_class" \
+	" WHERE pg_get_userbyid(relowner) = $2::text AND relkind IN ('r', 'p', 'v', 'm', 'f', 'S') AND relpersistence <> 't') s (g)"
 
 static const char *owner_line(const CtlApplication *application);
 static bool check_password(const CtlApply *apply, PGconn *primary, const CtlApplication *application);

@@ -185,7 +185,7 @@ run_apply(CtlOptions *options)
 	if (options->undo)
 		return undo(&apply);
 	succeeded = check(&apply) && set_up_member(&apply) && set_up_cluster(&apply) &&
-		ctl_verify_member(&apply) && ctl_retire_former_units(&apply);
+		ctl_verify_member(&apply) && ctl_begin_delay(&apply) && ctl_retire_former_units(&apply);
 	if (succeeded)
 	{
 		succeeded = set_up_services(&apply);

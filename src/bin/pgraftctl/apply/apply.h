@@ -76,8 +76,11 @@ extern bool ctl_answer_roll(const CtlApply *apply);
 
 /* ---- member_roles.c ---- */
 
-/* Makes postgresql.conf include this member's own settings.  Unlike the others, it runs as root. */
+/* Makes postgresql.conf include this member's own settings.  Unlike most others, it runs as root. */
 extern bool ctl_include_own_settings(const CtlApply *apply);
+
+/* Gives a new member that has caught up its delay.  It runs as root, too. */
+extern bool ctl_begin_delay(CtlApply *apply);
 
 /* Checks that the bundle does not move this member to another site while sites decide the votes. */
 extern bool ctl_check_site(const CtlApply *apply, PGconn *primary);

@@ -58,6 +58,17 @@ add_include(const CtlApply *apply)
 		ctl_replace_file(MAIN_FILE, ctl_conf_append(text, ctl_conf_entry("include_if_exists", CTL_OVERRIDES_FILE)));
 }
 
+bool
+ctl_begin_delay(CtlApply *apply)
+{
+	if (apply->options->check || !ctl_is_delayed(apply->bundle.spec, apply->bundle.self) ||
+		!ctl_is_joining(apply))
+		return true;
+	apply->facts->has_caught_up = true;
+	ctl_plan_machine(apply);
+	return ctl_apply_component(apply, CTL_MEMBER);
+}
+
 /* Machines get a new name one after the other.  Meanwhile the primary's standbys would be at another site. */
 bool
 ctl_check_site(const CtlApply *apply, PGconn *primary)

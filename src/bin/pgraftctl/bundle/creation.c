@@ -86,8 +86,7 @@ ctl_founder(const CtlSpec *spec)
 static int
 unsuitability(const CtlSpec *spec, const CtlMachine *machine)
 {
-	const char *delay = ctl_spec_get_for(spec, machine, "settings.recovery_min_apply_delay");
-	bool		is_excluded = (delay != NULL && strtod(delay, NULL) > 0) ||
+	bool		is_excluded = ctl_is_delayed(spec, machine) ||
 		!ctl_spec_is_on(spec, ctl_key_of("members.*.settings.pgraft.primary_candidate", machine->name));
 
 	return 4 * machine->is_learner + 2 * (machine->site != spec->first_site) + is_excluded;

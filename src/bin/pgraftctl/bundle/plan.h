@@ -75,6 +75,7 @@ typedef struct CtlHost
 	int			prefix_length;	/* of its network with that IP; 0 = none */
 	const char *wal_directory;	/* without links; NULL = there is none yet */
 	const char *own_backup_options; /* the operator's files; may be NULL */
+	bool		is_joining;		/* its member has yet to catch up */
 } CtlHost;
 
 /* Returns all files that "apply" manages. */
@@ -91,6 +92,9 @@ extern char *ctl_data_addresses(const CtlSpec *spec);
 
 /* Returns the virtual IP that this machine can hold, without its prefix length, or NULL. */
 extern char *ctl_virtual_ip(const CtlSpec *spec, const CtlMachine *machine);
+
+/* Returns whether the file makes this machine a delayed standby. */
+extern bool ctl_is_delayed(const CtlSpec *spec, const CtlMachine *machine);
 
 /* Returns the settings that only this machine has, its site among them. */
 extern CtlSettings ctl_own_settings(const CtlBundle *bundle);

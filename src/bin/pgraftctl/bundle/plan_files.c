@@ -18,6 +18,7 @@
 #include "repository/repository.h"
 
 #define UNITS "/etc/systemd/system/"
+#define DELAY "recovery_min_apply_delay"
 
 /* Where the text of a file comes from: a template, or else a part of the bundle. */
 typedef struct Source
@@ -32,7 +33,7 @@ typedef struct Source
 
 static CtlSettings template_values(const CtlBundle *bundle, const CtlHost *host);
 static const char *join_options(const CtlBundle *bundle);
-static const char *own_lines(const CtlBundle *bundle);
+static const char *own_lines(const CtlBundle *bundle, const CtlHost *host);
 static const char *backup_address(const char *address);
 static const char *backup_clients(const CtlSpec *spec);
 static const char *address_entry(const CtlBundle *bundle, const CtlHost *host);
@@ -138,7 +139,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "address", bundle->self->address);
 	ctl_put_setting(&values, "members", ctl_data_addresses(spec));
 	ctl_put_setting(&values, "join_options", join_options(bundle));
-	ctl_put_setting(&values, "own_settings", own_lines(bundle));
+	ctl_put_setting(&values, "own_settings", own_lines(bundle, host));
 	ctl_put_setting(&values, "restore_options",
 					has_backups ? psprintf(" --delta --with 'pgbackrest --stanza=%s --delta --type=standby restore'", stanza) : "");
 	ctl_put_setting(&values, "stanza", stanza);
@@ -171,13 +172,18 @@ join_options(const CtlBundle *bundle)
 	return options->data;
 }
 
-/* Returns the machine's own settings as lines of a configuration file. */
+/*
+ * Returns the machine's own settings as lines of a configuration file.  With its delay, a new member would
+ * never reach the end of the archive, and so never stream.
+ */
 static const char *
-own_lines(const CtlBundle *bundle)
+own_lines(const CtlBundle *bundle, const CtlHost *host)
 {
 	CtlSettings settings = ctl_own_settings(bundle);
 	PQExpBuffer lines = createPQExpBuffer();
 
+	if (host->is_joining && ctl_is_delayed(bundle->spec, bundle->self))
+		ctl_put_setting(&settings, DELAY, "0");
 	for (int i = 0; i < settings.n; i++)
 		appendPQExpBufferStr(lines, ctl_conf_entry(settings.names[i], settings.values[i]));
 	return ctl_trim(lines->data, lines->len);
@@ -317,6 +323,14 @@ ctl_virtual_ip(const CtlSpec *spec, const CtlMachine *machine)
 	const char *address = ctl_spec_get_for(spec, machine, "proxy.address");
 
 	return address != NULL ? pnstrdup(address, strcspn(address, "/")) : NULL;
+}
+
+bool
+ctl_is_delayed(const CtlSpec *spec, const CtlMachine *machine)
+{
+	const char *delay = ctl_spec_get(spec, ctl_key_of("members.*.settings." DELAY, machine->name));
+
+	return delay != NULL && strtod(delay, NULL) > 0;
 }
 
 CtlSettings

@@ -66,6 +66,7 @@ typedef struct CtlFacts
 	CtlDatabase database;
 	char		cluster[NAMEDATALEN];	/* a complete member's number, or "" */
 	CtlIntent	restore;		/* an unfinished one; else CTL_MAY_JOIN */
+	bool		has_caught_up;	/* a member that this run has added */
 	bool		is_running;		/* the local server */
 	pid_t		supervisor;		/* when it was last looked for, or 0 */
 	bool		has_primary;	/* the cluster, during the checks */
@@ -106,6 +107,10 @@ typedef struct CtlApply
 } CtlApply;
 
 typedef bool (*CtlStep) (const CtlApply *apply);
+
+/* Returns whether the local member is new, and has not worked yet. */
+#define ctl_is_joining(apply) \
+	((apply)->facts->database != CTL_DATABASE_MEMBER && !(apply)->facts->has_caught_up)
 
 /* Returns whether the roll call has chosen this machine for a restore. */
 #define ctl_founds_from_backup(apply) \
@@ -357,7 +362,7 @@ extern bool ctl_apply_passfile(const CtlApply *apply);
 /* Waits for a primary.  Meanwhile it corrects settings that may keep the local server from starting. */
 extern bool ctl_await_cluster(const CtlApply *apply);
 
-/* Returns whether the local server is the primary, a streaming standby, or a witness that answers. */
+/* Returns whether the local server is the primary, a streaming or delayed standby, or a witness. */
 extern bool ctl_member_works(const CtlApply *apply);
 
 /* Waits until the local member works, for as long as it makes progress. */

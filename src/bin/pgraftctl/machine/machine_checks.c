@@ -58,7 +58,7 @@ void
 ctl_plan_machine(CtlApply *apply)
 {
 	CtlHost		host = {pnstrdup(apply->facts->data_directory, MAXPGPATH), NULL, read_template, 0, NULL,
-	ctl_read_own_options()};
+	ctl_read_own_options(), ctl_is_joining(apply)};
 	char		wal[PATH_MAX];
 
 	host.wal_directory = realpath(psprintf("%s/pg_wal", host.data_directory), wal);

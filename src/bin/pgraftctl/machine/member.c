@@ -109,6 +109,14 @@ ctl_member_works(const CtlApply *apply)
 		identity.node_id == 0)
 		return false;
 	ctl_poll_own(directory, &own);
+
+	/*
+	 * after a restart, a delayed standby streams only once it has replayed
+	 * its WAL
+	 */
+	if (ctl_is_delayed(apply->bundle.spec, apply->bundle.self) && !ctl_is_joining(apply) &&
+		own.role != NULL && strcmp(own.role, "standby") == 0)
+		return true;
 	return own.is_primary || own.follows || (own.answers && ctl_is_witness(directory));
 }
 
