@@ -54,9 +54,6 @@ extern bool pgraft_networks_contain(const List *networks, const struct sockaddr_
 /* Returns the network as pg_hba.conf has it. */
 extern char *pgraft_network_text(const PgraftNetwork *network);
 
-/* Warns of each shared rule that rejects the suffix of host names, if the cluster can have proxies. */
-extern void pgraft_warn_of_suffix_rules(const PgraftHbaPlan *plan);
-
 /* ---- src/hba/hba_filter.c ---- */
 
 /* Resolves a list of HbaLine for the proxy that has this login.  The result points into the list. */
@@ -70,6 +67,14 @@ extern bool pgraft_filter_admits(const List *filter, const PgraftLogin *client);
 
 /* Returns the filter as lines of PgBouncer's auth_hba_file. */
 extern char *pgraft_filter_text(const List *filter);
+
+/* Returns the names in pg_database, or those of the roles in pg_authid that can log in, as String. */
+extern List *pgraft_list_names(Oid catalog_id);
+
+/* ---- src/hba/hba_rejects.c ---- */
+
+/* Warns of shared rules that reject more or fewer clients through a proxy than on the server. */
+extern void pgraft_warn_of_rejects(const PgraftHbaPlan *plan);
 
 /* ---- src/proxy/session_filter.c ---- */
 

@@ -72,7 +72,6 @@ static void add_own_verdict(Filter *filter, const Rule *rule, Names among);
 static void add_lines(Filter *filter, const HbaLine *rule, Names among, Line line);
 static void add_line(Filter *filter, Line line);
 static Names roles_of(Filter *filter, const HbaLine *rule, Names among);
-static List *list_names(Oid catalog_id);
 static List *add_name(List *names, const char *name);
 static bool is_pattern(const AuthToken *token);
 static bool has_name(Names names, const char *name);
@@ -242,7 +241,7 @@ add_lines(Filter *filter, const HbaLine *rule, Names among, Line line)
 			line.databases.list = add_name(line.databases.list, token->string);
 	}
 	if ((has_patterns || has_groups) && filter->all_databases == NIL)
-		filter->all_databases = list_names(DatabaseRelationId);
+		filter->all_databases = pgraft_list_names(DatabaseRelationId);
 
 	/* no role has the empty name, so only names and patterns match */
 	foreach(cell, has_patterns ? filter->all_databases : NIL)
@@ -254,7 +253,7 @@ add_lines(Filter *filter, const HbaLine *rule, Names among, Line line)
 
 	/* each role has other databases */
 	if (line.roles.is_all && filter->all_roles == NIL)
-		filter->all_roles = list_names(AuthIdRelationId);
+		filter->all_roles = pgraft_list_names(AuthIdRelationId);
 	foreach(cell, line.roles.is_all ? filter->all_roles : line.roles.list)
 	{
 		Line		own = {.type = line.type, .networks = line.networks, .rejects = line.rejects};
@@ -299,7 +298,7 @@ roles_of(Filter *filter, const HbaLine *rule, Names among)
 		else if (filter->all_roles != NIL)
 			candidates = filter->all_roles;
 		else
-			candidates = filter->all_roles = list_names(AuthIdRelationId);
+			candidates = filter->all_roles = pgraft_list_names(AuthIdRelationId);
 	}
 	foreach(cell, candidates)
 		if (pgraft_hba_matches_role(rule, strVal(lfirst(cell))))
@@ -307,9 +306,9 @@ roles_of(Filter *filter, const HbaLine *rule, Names among)
 	return roles;
 }
 
-/* Returns the names of the databases, or of the roles that can log in, in the order of their OIDs. */
-static List *
-list_names(Oid catalog_id)
+/* The index keeps the order, and so the filter, the same when a row is updated. */
+List *
+pgraft_list_names(Oid catalog_id)
 {
 	bool		has_roles = catalog_id == AuthIdRelationId;
 	Relation	catalog = table_open(catalog_id, AccessShareLock);

@@ -21,7 +21,6 @@
 #include "port/pg_bitutils.h"
 
 #include "pgraft/client_filter.h"
-#include "pgraft/compat.h"
 
 /* The state of a walk through this machine's network interfaces. */
 typedef struct Interfaces
@@ -168,24 +167,4 @@ static int
 size_of(int family)
 {
 	return family == AF_INET ? sizeof(struct in_addr) : family == AF_INET6 ? sizeof(struct in6_addr) : 0;
-}
-
-void
-pgraft_warn_of_suffix_rules(const PgraftHbaPlan *plan)
-{
-	ListCell   *cell;
-
-	foreach(cell, plan->rules)
-	{
-		const HbaLine *rule = lfirst(cell);
-
-		if (rule->auth_method == uaReject && rule->hostname != NULL && rule->hostname[0] == '.' &&
-			pgraft_hba_is_shared(plan, pgraft_file_of_rule(rule), rule->linenumber) &&
-			pgraft_has_proxy_role())
-			ereport(WARNING,
-					(errmsg("a proxy cannot tell which clients are in the domain \"%s\", which %s rejects",
-							rule->hostname, pgraft_name_hba_line(plan, HbaFileName, rule->linenumber)),
-					 errdetail("Unless an earlier rule admits the proxy, it applies this one to all addresses."),
-					 errhint("Name networks or single hosts instead.")));
-	}
 }

@@ -179,7 +179,7 @@ check_rules(FunctionCallInfo fcinfo, bool warn)
 	{
 		pgraft_warn_of_shadowed_rules(plan);
 		pgraft_warn_of_missing_maps(plan);
-		pgraft_warn_of_suffix_rules(plan);
+		pgraft_warn_of_rejects(plan);
 	}
 	if (warn && rules[0] != '\0' && local.role != PGRAFT_HA_ROLE_WITNESS)
 		warn_of_earlier_rule(plan);

@@ -34,6 +34,7 @@ make_cluster();
 table();
 ports();
 changed_roles();
+late_rules();
 unknown_addresses();
 connected_clients();
 printed();
@@ -159,6 +160,17 @@ sub changed_roles
 	eventually(sub { try_login(qw(shop shop 127.0.0.2)) }, 'admitted', 'a former one is admitted');
 	$cluster->query(1, qq{CREATE ROLE "two\nlines" LOGIN PASSWORD 'one' IN ROLE team});
 	like(try_login("two\nlines", qw(shop 127.0.0.2)), qr/no such user/, 'a name that the rules cannot have is refused');
+	return;
+}
+
+sub late_rules
+{
+	my $rule = 'host all all 127.0.5.0/24 reject';
+
+	like(set_rules('hostssl shop shop 127.0.0.1/32 scram-sha-256', $rule, PROXIES),
+		qr/line 3 of the shared rules does not hold for role "shop" through a proxy, because line 2 /, 'a new reject that comes too late causes a warning');
+	set_rules(PROXIES);
+	unlike(set_rules($rule, PROXIES, 'host all all all reject'), qr/does not hold/, 'one in time does not, nor a final one for all');
 	return;
 }
 

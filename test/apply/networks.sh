@@ -13,6 +13,7 @@ networks() {
 	local n named='role "shop" in database "shop" from 10.77.0.4, through proxy "db2"'
 
 	new_cluster
+	as_root 1 'mkdir -p /dev/pts; mount -t devpts -o newinstance devpts /dev/pts; ln -sf pts/ptmx /dev/ptmx'
 	on 4 "$client; sleep 900 | psql -h 10.77.0.2 -p 6433 -c '\\! touch connected' -f - >/dev/null 2>&1 &"
 	await 4 'test -e connected'
 
