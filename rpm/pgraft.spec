@@ -46,6 +46,7 @@ mkdir -p %{buildroot}%{_unitdir} %{buildroot}%{pginstdir}/share/%{sname}
 cp -R deploy/. %{buildroot}%{pginstdir}/share/%{sname}
 sed -e '/^#/d' \
 	-e 's|/usr/lib/postgresql/17|%{pginstdir}|' \
+	-e 's|pgraft-proxy\.service|pgraft-proxy-%{pgmajorversion}.service|' \
 	-e 's|/var/lib/postgresql/17/main|/var/lib/pgsql/%{pgmajorversion}/data|' \
 	deploy/systemd/pgraft.service >%{buildroot}%{_unitdir}/pgraft-%{pgmajorversion}.service
 sed -e 's|^ExecStart=|&%{pginstdir}/bin/|' \

@@ -16,7 +16,7 @@ my $source = $ENV{PGRAFT_SOURCE};
 # Before you add a name, look up in systemd's NEWS that version 239 has it.  That version skips
 # OOMPolicy=, and behaves as with "continue".
 my %is_known = map { $_ => 1 } qw(
-  After Description Documentation DynamicUser Environment EnvironmentFile ExecReload ExecStart ExecStartPre
+  After Description Documentation DynamicUser Environment EnvironmentFile ExecReload ExecStart ExecStartPre ExecStop
   KillMode LimitNOFILE OOMPolicy=continue OOMScoreAdjust PartOf ReloadPropagatedFrom RequiresMountsFor Restart RestartSec
   RuntimeDirectory RuntimeDirectoryMode StateDirectory StateDirectoryMode TimeoutSec Type=notify User WantedBy Wants
   %I %S %t);

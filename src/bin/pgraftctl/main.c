@@ -122,6 +122,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_hba,
 	&ctl_cmd_start,
 	&ctl_cmd_stop,
+	&ctl_cmd_prepare_stop,
 	&ctl_cmd_run,
 	&ctl_cmd_rejoin,
 	&ctl_cmd_backup,

@@ -74,7 +74,7 @@ const CtlCommand ctl_cmd_stop = {
 	.summary = "stop a server, and its supervisor",
 	.details = "Stops the server in `DIR` with a fast shutdown, and waits until it has stopped.  A server "
 	"that is already stopped is not an error.  If the server is the primary, another member takes over, "
-	"unless the cluster is paused.\n"
+	"unless the cluster is paused.  Under pgraft's systemd units that is a switchover, and otherwise a failover.\n"
 	"If a systemd service runs the server, the command stops that service with `sudo`.  If "
 	"`pgraftctl run` supervises the server, it stops that, too, so that the server stays "
 	"stopped.",

@@ -19,6 +19,7 @@ extern const CtlCommand ctl_cmd_run;
 extern const CtlCommand ctl_cmd_perform;
 extern const CtlCommand ctl_cmd_start;
 extern const CtlCommand ctl_cmd_stop;
+extern const CtlCommand ctl_cmd_prepare_stop;
 
 /* The supervisor's server, from one start to the next. */
 typedef struct CtlSupervised

@@ -1,0 +1,101 @@
+# A part of scripts/test-apply: maintenance, reboots and shutdowns cause no failover and no rewind.
+# shellcheck shell=bash disable=SC2016,SC2154
+
+planned_primary() { with_role t | grep .; }
+planned_epoch() { enter "$1" postgres 'psql -Atc "SELECT epoch FROM pg_stat_pgraft_ha"'; }
+
+# Prints the causes of the epochs after $2, as "pgraftctl history" on machine $1 shows them.
+planned_causes() {
+	enter "$1" postgres 'pgraftctl history --format tsv' |
+		awk -F '\t' -v after="$2" 'NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next } $at["epoch"] > after { print $at["cause"] }' | xargs
+}
+
+planned_no_repair() {
+	local n
+
+	for n in $servers; do
+		as_root "$n" "journalctl -b -u $unit >journal; grep -q 'the server in' journal; if grep 'repairing it' journal; then exit 1; fi"
+	done
+}
+
+# Runs a function for the primary under the drill.  It must cause one switchover, and nothing else.
+planned_step() {
+	local old epoch drill
+
+	old=$(planned_primary)
+	epoch=$(planned_epoch "$old")
+	limit=900 enter 4 postgres "$client; echo \$\$ >drill.pid
+		exec pgraftctl drill -d 'keepalives_idle=1 keepalives_interval=1 keepalives_count=10'" >"$area/drill" 2>&1 &
+	drill=$!
+	await "$old" "psql shop -Atc \"SELECT sum(n_tup_ins) > 20 FROM pg_stat_user_tables WHERE relname ~ 'drill'\" | grep -x t"
+	"$1" "$old"
+	settled
+	on 4 'kill -INT $(cat drill.pid)'
+	wait "$drill" || { cat "$area/drill"; exit 1; }
+	cat "$area/drill"
+	on "$old" 'pgraftctl history'
+	[ "$(planned_causes "$old" "$epoch")" = switchover ]
+	[ "$(planned_primary)" != "$old" ]
+	planned_no_repair
+}
+
+# The machine gets the primary and the virtual IP.
+planned_gather() {
+	local holder
+
+	holder=$(holders)
+	on "$holder" "pgraftctl switchover --yes $holder || psql -Atc 'SELECT pgraft_is_primary()' | grep -x t"
+	settled
+}
+
+planned_maintenance() {
+	local holder
+
+	on "$1" "pgraftctl maintenance db$1 on"
+	holder=$(holders)
+	[[ $holder =~ ^[^$1]$ ]]
+	restart_machine "$1"
+	await "$1" 'curl 127.0.0.1:8009/readiness?for=address | grep maintenance'
+	on "$1" "pgraftctl maintenance db$1 off"
+	await_priority "$1" 100
+	[ "$(holders)" = "$holder" ]
+}
+
+planned_reboot() {
+	as_root "$1" 'systemctl poweroff' || true
+	wait "${parent[$1]}" || true
+	[[ $(holders) =~ ^[^$1]$ ]]
+	boot "$1"
+}
+
+planned_restart() { as_root "$1" "systemctl restart $unit"; }
+
+# Shuts all machines down, the primary's first and the others $1 seconds later, and boots them again.  $2 is a
+# pattern for the number of switchovers.
+planned_shutdown() {
+	local n old epoch causes
+
+	old=$(planned_primary)
+	epoch=$(planned_epoch "$old")
+	for n in $servers; do
+		as_root "$n" "systemd-run --timer-property=AccuracySec=1ms --on-active=$((3 + (n == old ? 0 : $1))) systemctl poweroff"
+	done
+	for n in $servers; do wait "${parent[$n]}" || true; done
+	for n in $servers; do boot "$n"; done
+	settled
+	on "$old" 'pgraftctl history'
+	causes=$(planned_causes "$old" "$epoch")
+	[[ $(grep -o switchover <<<"$causes" | wc -l) =~ ^$2$ ]]
+	planned_no_repair
+}
+
+planned() {
+	new_cluster
+	planned_gather
+	planned_step planned_maintenance
+	planned_gather
+	planned_step planned_reboot
+	planned_step planned_restart
+	planned_shutdown 0 0
+	planned_shutdown 5 '[01]'
+}
