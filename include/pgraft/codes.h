@@ -111,7 +111,8 @@
 	X(PGRAFT_CODE_FAILED_LOGINS, "failed_logins") /* see src/document/logins.c */ \
 	X(PGRAFT_CODE_LOGIN_STAMP, "login_stamp")	/* see src/ha/logins.c */ \
 	X(PGRAFT_CODE_DISK_LIMITS, "disk_limits")	/* see PGRAFT_LIMIT_SHIFT() */ \
-	X(PGRAFT_CODE_FILE_PROFILE, "file_profile") /* see differences.h */
+	X(PGRAFT_CODE_FILE_PROFILE, "file_profile") /* see differences.h */ \
+	X(PGRAFT_CODE_SLOT_UNUSABLE, "slot_unusable")
 
 /* What the queried server concludes.  The order does not matter. */
 #define PGRAFT_CONCLUDED_CODES(X) \

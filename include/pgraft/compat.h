@@ -205,9 +205,11 @@ pgraft_wait_event(void)
 /* Its WAL was removed, or its reader cannot continue for another reason. */
 #if PG_VERSION_NUM >= 160000
 #define pgraft_slot_is_invalid(slot) ((slot)->data.invalidated != RS_INVAL_NONE)
+#define pgraft_slot_set_invalid(slot) ((slot)->data.invalidated = RS_INVAL_WAL_REMOVED)
 #else
 #define pgraft_slot_is_invalid(slot) \
 	((slot)->data.restart_lsn == InvalidXLogRecPtr && (slot)->data.invalidated_at != InvalidXLogRecPtr)
+#define pgraft_slot_set_invalid(slot) ((slot)->data.invalidated_at = GetRedoRecPtr())
 #endif
 
 /*

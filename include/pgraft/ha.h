@@ -30,12 +30,14 @@
 #include "access/xlogdefs.h"
 #include "datatype/timestamp.h"
 #include "lib/stringinfo.h"
+#include "nodes/pg_list.h"
 #include "pgraft/audit.h"
 #include "pgraft/fitness_probe.h"
 #include "pgraft/ha_document.h"
 #include "pgraft/lag.h"
 #include "pgraft/member_formats.h"
 #include "pgraft/net.h"
+#include "pgraft/permanent_slots.h"
 #include "pgraft/relay_policy.h"
 #include "pgraft/role_policy.h"
 #include "pgraft/task_policy.h"
@@ -481,6 +483,10 @@ typedef struct PgraftHaShared
 	pg_atomic_uint64 slot_answers;	/* requests that "pgraft ha" has served */
 	pg_atomic_uint64 slots_lsn; /* end of its last record */
 
+	/* The last record of permanent slots (permanent_record.c). */
+	slock_t		permanent_lock;
+	PgraftPermanentSlots permanent;
+
 	/* written by "pgraft source" */
 	pg_atomic_uint32 source_worker; /* its pid; 0 = it is not running */
 	pg_atomic_uint32 source_version;
@@ -529,6 +535,12 @@ extern void pgraft_ha_apply_settings(void);
 
 /* Returns whether pgraft.local_slots names this slot. */
 extern bool pgraft_ha_is_local_slot(const char *name);
+
+/* Returns whether pgraft.permanent_slots names this slot. */
+extern bool pgraft_ha_is_permanent_slot(const char *name);
+
+/* Returns the names in pgraft.permanent_slots. */
+extern List *pgraft_ha_permanent_names(void);
 
 /* Returns pgraft.synchronous_standbys as a number for the members of this document, in any mode. */
 extern int	pgraft_ha_wanted_standbys(const PgraftHaDocument *document);

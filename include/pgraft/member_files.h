@@ -25,6 +25,9 @@
 /* The slot of a member that is being copied has this name and its id. */
 #define PGRAFT_HA_COPY_SLOT_PREFIX "pgraft_copy"
 
+/* The names of all slots of pgraft begin with this. */
+#define PGRAFT_OWN_SLOTS "pgraft_"
+
 /* The physical slot that retains catalog rows for the copies of logical slots. */
 #define PGRAFT_CATALOG_SLOT "pgraft_catalog"
 

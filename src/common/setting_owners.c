@@ -86,6 +86,7 @@ static const OwnerRule rules[] = {
 	{"pgraft.maximum_lag_on_failover", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.on_role_change", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.on_role_change_timeout", PGRAFT_SETTING_COMMON, NULL},
+	{"pgraft.permanent_slots", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.pooler_timeout", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.poolers", PGRAFT_SETTING_COMMON, NULL},
 	{"pgraft.prewarm", PGRAFT_SETTING_COMMON, NULL},

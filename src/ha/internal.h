@@ -17,6 +17,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_policy.h"
 
 /* ---- position.c ---- */
 /*
@@ -343,8 +344,10 @@ typedef struct PgraftHaSlotState
 {
 	bool		exists;
 	bool		active;
+	bool		is_physical;	/* and not temporary */
+	bool		is_lost;		/* it was invalidated */
 	bool		holds_xmin;		/* old row versions are kept for it */
-	XLogRecPtr	restart_lsn;	/* Invalid = it was invalidated */
+	XLogRecPtr	restart_lsn;	/* Invalid = it retains no WAL */
 } PgraftHaSlotState;
 
 /* Returns the state of the slot with this name. */
@@ -361,6 +364,15 @@ extern void pgraft_ha_create_slot(const char *name);
  * error instead of raising it.
  */
 extern void pgraft_ha_move_slot(const char *name, XLogRecPtr position);
+
+/*
+ * Sets the position of a physical slot that is neither in use nor invalidated, or creates it there with
+ * this marker.  An invalid position invalidates it.  Logs an error instead of raising it.
+ */
+extern void pgraft_ha_place_slot(const char *name, XLogRecPtr position, const PgraftSlotMarker *marker);
+
+/* Replaces the marker of a slot.  Logs an error instead of raising it. */
+extern void pgraft_ha_mark_slot(const char *name, const PgraftSlotMarker *marker);
 
 /* Returns whether the slot exists and a process is using it. */
 extern bool pgraft_ha_slot_is_active(const char *name);
@@ -418,10 +430,26 @@ extern uint32 pgraft_ha_find_unsynced_slot(void);
 /* Adjusts the settings of PostgreSQL's slot synchronization, from PostgreSQL 17 on. */
 extern void pgraft_ha_watch_failover_slots(const PgraftHaDocument *document);
 
+/* ---- permanent_slots.c ---- */
+/*
+ * Creates and releases the primary's permanent slots, once a second or at_once.  Returns true, with their
+ * description, if a record is due.
+ */
+extern bool pgraft_ha_provide_permanent_slots(bool at_once, PgraftPermanentSlots *slots);
+
+/* Gives a new primary each slot of the last record, even one that has lost its WAL. */
+extern void pgraft_ha_inherit_permanent_slots(void);
+
+/* Makes a standby's copies agree with the last record. */
+extern void pgraft_ha_follow_permanent_slots(const PgraftHaDocument *document);
+
+/* Adds a permanent slot that this server could not serve to the report, and one that nobody reads. */
+extern void pgraft_ha_find_permanent_problems(PgraftProblems *problems);
+
 /* ---- slot_record.c ---- */
 /*
- * Writes the primary's logical slots into the WAL if they have changed.  Mere confirmations wait for up
- * to a second, except with at_once.  Raises no error.
+ * Writes the primary's logical and permanent slots into the WAL if they have changed.  Mere
+ * confirmations wait for up to a second, except with at_once.  Raises no error.
  */
 extern void pgraft_ha_record_slots(bool at_once);
 

@@ -170,6 +170,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		find_no_connections(problems);
 		pgraft_ha_find_defects(document, problems);
 		pgraft_ha_find_slot_problems(document, problems);
+		pgraft_ha_find_permanent_problems(problems);
 	}
 	if (pgraft_ha_turn.local.hba_failure[0] != '\0')
 		pgraft_add_problem(problems, PGRAFT_CODE_HBA, 1);

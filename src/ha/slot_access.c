@@ -3,8 +3,8 @@
  * slot_access.c
  *	  Reads, creates, moves and drops a single replication slot.
  *
- * Called by "pgraft ha" alone.  slots.c, reservations.c and logical_slots.c decide which
- * slots should exist.  An error about a slot must not abort the turn, so these functions
+ * Called by "pgraft ha" alone.  slots.c, reservations.c, logical_slots.c and permanent_slots.c
+ * decide which slots should exist.  An error about a slot must not abort the turn, so these functions
  * log it instead of raising it.
  *
  * Copyright (c) 2026, pgraft contributors
@@ -21,6 +21,7 @@
 #include "storage/lwlock.h"
 
 #include "pgraft/compat.h"
+#include "pgraft/slot_copies.h"
 
 #include "internal.h"
 
@@ -32,7 +33,7 @@ static bool has_logged_error = false;
 PgraftHaSlotState
 pgraft_ha_slot_state(const char *name)
 {
-	PgraftHaSlotState state = {false, false, false, InvalidXLogRecPtr};
+	PgraftHaSlotState state = {.restart_lsn = InvalidXLogRecPtr};
 	ReplicationSlot *slot;
 
 	LWLockAcquire(ReplicationSlotControlLock, LW_SHARED);
@@ -42,9 +43,11 @@ pgraft_ha_slot_state(const char *name)
 		state.exists = true;
 		SpinLockAcquire(&slot->mutex);
 		state.active = pgraft_slot_is_active(slot);
+		state.is_physical = SlotIsPhysical(slot) && slot->data.persistency == RS_PERSISTENT;
+		state.is_lost = pgraft_slot_is_invalid(slot);
 
 		/* an invalid slot retains nothing, but may still show its positions */
-		if (!pgraft_slot_is_invalid(slot))
+		if (!state.is_lost)
 		{
 			state.restart_lsn = slot->data.restart_lsn;
 			state.holds_xmin = TransactionIdIsValid(slot->effective_xmin) ||
@@ -75,6 +78,59 @@ pgraft_ha_create_slot(const char *name)
 		ReplicationSlotSave();
 		ReplicationSlotRelease();
 		has_logged_error = false;
+	}
+	PG_CATCH();
+	{
+		clean_up_after_error(context, name);
+	}
+	PG_END_TRY();
+}
+
+/* A new slot is ephemeral until it has its position and its marker, so a crash leaves none without them. */
+void
+pgraft_ha_place_slot(const char *name, XLogRecPtr position, const PgraftSlotMarker *marker)
+{
+	MemoryContext context = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		bool		is_new = !pgraft_ha_slot_state(name).exists;
+
+		if (is_new)
+			pgraft_create_slot(name, RS_EPHEMERAL);
+		else
+			pgraft_acquire_slot(name);
+		if (position == InvalidXLogRecPtr)
+			pgraft_slot_set_invalid(MyReplicationSlot);
+		SpinLockAcquire(&MyReplicationSlot->mutex);
+		MyReplicationSlot->data.restart_lsn = position;
+		SpinLockRelease(&MyReplicationSlot->mutex);
+		ReplicationSlotMarkDirty();
+		if (is_new)
+		{
+			pgraft_write_slot_marker(name, marker);
+			ReplicationSlotPersist();
+		}
+		else
+			ReplicationSlotSave();
+		ReplicationSlotsComputeRequiredLSN();
+		ReplicationSlotRelease();
+	}
+	PG_CATCH();
+	{
+		clean_up_after_error(context, name);
+	}
+	PG_END_TRY();
+}
+
+void
+pgraft_ha_mark_slot(const char *name, const PgraftSlotMarker *marker)
+{
+	MemoryContext context = CurrentMemoryContext;
+
+	PG_TRY();
+	{
+		pgraft_write_slot_marker(name, marker);
 	}
 	PG_CATCH();
 	{
@@ -179,7 +235,7 @@ clean_up_after_error(MemoryContext context, const char *name)
 	has_logged_error = true;
 	ereport(LOG,
 			(errcode(error->sqlerrcode),
-			 errmsg("could not keep WAL for a member with the replication slot \"%s\": %s", name,
+			 errmsg("could not keep WAL with the replication slot \"%s\": %s", name,
 					error->message),
 			 error->sqlerrcode == ERRCODE_CONFIGURATION_LIMIT_EXCEEDED ?
 			 errhint("Raise \"max_replication_slots\".  pgraft needs one slot for each other member.") : 0));

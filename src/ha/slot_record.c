@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * slot_record.c
- *	  Writes the primary's logical slots into the WAL, and checks the copies
+ *	  Writes the primary's logical and permanent slots into the WAL, and checks the copies
  *	  that a new primary has inherited.
  *
  * The slot PGRAFT_CATALOG_SLOT retains the catalog rows of the last record until the next one is
@@ -44,6 +44,7 @@ typedef struct Tracked
 								 * read */
 } Tracked;
 
+static void record_permanent_slots(bool at_once);
 static bool record_if_due(bool at_once);
 static List *collect_slots(void);
 static bool fails_over(const PgraftLogicalSlot *slot);
@@ -52,7 +53,7 @@ static bool has_same_version(const ReplicationSlotPersistentData *a, const Repli
 static void append_slot(StringInfo text, PgraftRecordedSlot *slot);
 static XLogRecPtr find_snapshot(const ReplicationSlotPersistentData *slot);
 static bool mark_slots(const List *slots, XLogRecPtr version);
-static void insert_record(const StringInfoData *text);
+static void insert_record(char *prefix, char *data, size_t length);
 static bool consumers_wait(const PgraftHaDocument *document);
 
 static List *recorded = NIL;	/* of Tracked, as in the last record */
@@ -69,8 +70,10 @@ pgraft_ha_record_slots(bool at_once)
 	MemoryContext context = CurrentMemoryContext;
 
 	if (pg_atomic_read_u32(&pgraft_ha_shared->owns_slots) == 0 ||
-		pg_atomic_read_u64(&pgraft_ha_shared->handed_over) != 0 ||
-		(wal_level < WAL_LEVEL_LOGICAL && !pgraft_ha_slot_state(PGRAFT_CATALOG_SLOT).exists))
+		pg_atomic_read_u64(&pgraft_ha_shared->handed_over) != 0)
+		return;
+	record_permanent_slots(at_once);
+	if (wal_level < WAL_LEVEL_LOGICAL && !pgraft_ha_slot_state(PGRAFT_CATALOG_SLOT).exists)
 		return;
 	PG_TRY();
 	{
@@ -88,13 +91,28 @@ pgraft_ha_record_slots(bool at_once)
 	PG_END_TRY();
 }
 
+/* Writes the record of the permanent physical slots, if one is due. */
+static void
+record_permanent_slots(bool at_once)
+{
+	static char prefix[] = PGRAFT_PERMANENT_PREFIX;
+	PgraftPermanentSlots slots;
+
+	if (!pgraft_ha_provide_permanent_slots(at_once, &slots))
+		return;
+	insert_record(prefix, (char *) slots.at, (size_t) slots.n * sizeof(PgraftPermanentSlot));
+	XLogFlush(quiet.end);
+	pgraft_set_permanent_slots(slots.at, slots.n);
+}
+
 /*
- * Writes a record if a slot has changed, and after each checkpoint, where a clone begins its replay.
+ * Writes a record if a logical slot has changed, and after each checkpoint, where a clone begins its replay.
  * Returns false if that must be tried again.
  */
 static bool
 record_if_due(bool at_once)
 {
+	static char prefix[] = PGRAFT_SLOTS_PREFIX;
 	List	   *slots = collect_slots();
 	XLogRecPtr	version = GetFlushRecPtr(NULL);
 	XLogRecPtr	redo = GetRedoRecPtr();
@@ -130,7 +148,7 @@ record_if_due(bool at_once)
 	LWLockAcquire(ReplicationSlotAllocationLock, LW_SHARED);
 	is_due = mark_slots(slots, version);
 	if (is_due)
-		insert_record(&text);
+		insert_record(prefix, text.data, (size_t) text.len);
 	LWLockRelease(ReplicationSlotAllocationLock);
 	if (!is_due)
 		return false;
@@ -300,21 +318,20 @@ mark_slots(const List *slots, XLogRecPtr version)
 	return unchanged == list_length(slots);
 }
 
-/* Inserts the record.  It is "unimportant", so it causes no checkpoint and no switch of segments. */
+/* Inserts a record.  It is "unimportant", so it causes no checkpoint and no switch of segments. */
 static void
-insert_record(const StringInfoData *text)
+insert_record(char *prefix, char *data, size_t length)
 {
-	static char prefix[] = PGRAFT_SLOTS_PREFIX;
 	XLogRecPtr	start = pgraft_ha_end_of_records();
 	xl_logical_message message;
 
 	memset(&message, 0, sizeof(message));
-	message.prefix_size = sizeof(prefix);
-	message.message_size = (Size) text->len;
+	message.prefix_size = strlen(prefix) + 1;
+	message.message_size = length;
 	XLogBeginInsert();
 	XLogRegisterData((char *) &message, SizeOfLogicalMessage);
-	XLogRegisterData(prefix, sizeof(prefix));
-	XLogRegisterData(text->data, text->len);
+	XLogRegisterData(prefix, message.prefix_size);
+	XLogRegisterData(data, length);
 	XLogSetRecordFlags(XLOG_MARK_UNIMPORTANT);
 	pgraft_extend_quiet_wal(&quiet, start, XLogInsert(RM_LOGICALMSG_ID, XLOG_LOGICAL_MESSAGE));
 }
@@ -346,7 +363,10 @@ pgraft_ha_drop_unfit_copies(const PgraftHaDocument *document)
 	if (RecoveryInProgress())
 		(void) pgraft_retain_catalogs(NIL, true);
 	else
+	{
+		pgraft_ha_inherit_permanent_slots();
 		pg_atomic_write_u32(&pgraft_ha_shared->owns_slots, 1);
+	}
 }
 
 void

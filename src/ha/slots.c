@@ -88,6 +88,8 @@ pgraft_ha_watch_slots(PgraftHaDocument *document)
 	drop_orphans(document, (!RecoveryInProgress() || pgraft_ha_has_standby_sites(document)) &&
 				 pgraft_ha_end_nonmember_senders(document));
 	pgraft_ha_drop_left_slots(document);
+	if (RecoveryInProgress())
+		pgraft_ha_follow_permanent_slots(document);
 	if (document->phase == PGRAFT_HA_FOLLOWING)
 		pgraft_ha_drop_unfit_copies(document);
 	pgraft_ha_watch_failover_slots(document);

@@ -254,6 +254,7 @@ static const char *
 slot_text(int64 hash)
 {
 	List	   *slots = pgraft_list_logical_slots();
+	List	   *permanent = pgraft_ha_permanent_names();
 	ListCell   *cell;
 
 	foreach(cell, slots)
@@ -263,7 +264,10 @@ slot_text(int64 hash)
 		if (pgraft_hash_slot_name(name) == hash)
 			return psprintf("the logical slot \"%s\"", name);
 	}
-	return "a logical slot";
+	foreach(cell, permanent)
+		if (pgraft_hash_slot_name(lfirst(cell)) == hash)
+		return psprintf("the permanent slot \"%s\"", (char *) lfirst(cell));
+	return "a replication slot";
 }
 
 /* Names the role and the kinds that a member has reported.  Without a catalog, it shows the role's OID. */

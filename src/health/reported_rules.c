@@ -270,6 +270,7 @@ static const PgraftHealthRule rules[] = {
 		.detail = "retains $1 of WAL for replication slots",
 		.hint = "\"SELECT slot_name, active FROM pg_replication_slots ORDER BY restart_lsn\" on that member "
 		"shows the slots.  Start the standby or backup tool that needs the WAL, or drop its slot.  "
+		"A slot that a tool leaves behind at each change of the primary belongs in \"pgraft.permanent_slots\".  "
 		"WAL beyond \"max_slot_wal_keep_size\" is removed, and then that standby must be cloned.",
 	},
 	{.code = PGRAFT_CODE_LOST_SLOTS, .check = "held WAL", .severity = PGRAFT_WARNING,
@@ -277,7 +278,8 @@ static const PgraftHealthRule rules[] = {
 		.meaning = "On a member, the slot of an outside consumer has lost its WAL.",
 		.detail = "has $1 replication slots that lost their WAL, so their subscribers or standbys cannot continue",
 		.hint = "\"SELECT slot_name FROM pg_replication_slots WHERE wal_status = 'lost'\" on that member "
-		"shows the slots.  Drop them.  Each reader needs a new slot and a new copy.  To keep more "
+		"shows the slots.  Drop them.  Each reader needs a new slot and a new copy.  pgraft creates the slots in "
+		"\"pgraft.permanent_slots\" again.  To keep more "
 		"WAL for slots, set \"max_slot_wal_keep_size\" on all members.",
 	},
 	{.code = PGRAFT_CODE_TLS_FAULT, .check = "certificates", .severity = PGRAFT_CRITICAL,
@@ -491,18 +493,29 @@ static const PgraftHealthRule rules[] = {
 	},
 	{.code = PGRAFT_CODE_SLOT_NOT_READY, .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_SLOT,
-		.meaning = "A standby has no usable copy of a logical slot, and would lose the slot as the primary.",
+		.meaning = "A standby has no usable copy of a logical or permanent slot, so a failover to it would leave the "
+		"slot's consumer with a gap.",
 		.detail = "has no ready copy of $1",
 		.hint = "On a new clone, the copy is ready once the consumer has caught up.  Otherwise check "
-		"\"wal_level\", \"max_replication_slots\" and \"max_slot_wal_keep_size\" on that member.  "
+		"\"wal_level\", \"max_replication_slots\" and \"max_slot_wal_keep_size\" on that member, and that no "
+		"other slot there has the name.  "
 		"\"SHOW pgraft.ready_slots\" there lists its ready copies.",
 	},
 	{.code = PGRAFT_CODE_SLOT_UNREAD, .check = "logical slots", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_SLOT,
-		.meaning = "A logical slot has had no reader for a minute, or for five seconds if it is 16 MB behind.",
+		.meaning = "A logical or permanent slot has had no reader on the primary for a minute, or for five seconds if it is 16 MB behind.",
 		.detail = "has no reader for $1, which retains WAL on all members",
-		.hint = "Start its consumer, or drop the slot on the primary with pg_drop_replication_slot().  "
+		.hint = "Start its consumer, or drop the slot on the primary with pg_drop_replication_slot().  Remove a "
+		"permanent slot from \"pgraft.permanent_slots\" first.  "
 		"The slot is lost when its WAL exceeds \"max_slot_wal_keep_size\".",
+	},
+	{.code = PGRAFT_CODE_SLOT_UNUSABLE, .check = "held WAL", .severity = PGRAFT_WARNING,
+		.unit = PGRAFT_UNIT_SLOT,
+		.meaning = "The primary cannot create a permanent slot, or lacks the WAL at its position.",
+		.detail = "cannot serve a WAL receiver from $1",
+		.hint = "Remove the name of a logical slot from \"pgraft.permanent_slots\".  If the slot is missing, raise "
+		"\"max_replication_slots\".  Otherwise its reader has a gap: drop the slot, which pgraft then creates again, "
+		"reset the reader, and take a new base backup.",
 	},
 	{.code = PGRAFT_CODE_MAINTENANCE, .check = "maintenance", .severity = PGRAFT_WARNING,
 		.unit = PGRAFT_UNIT_NONE,

@@ -27,20 +27,45 @@
 #include "pgraft/hooks.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/slot_policy.h"
 
+static XLogRecPtr lasting_wal(void);
 static bool awaited_standbys_have(XLogRecPtr lsn);
+
+static PgraftHaDocument document;
+static uint32 version = 0;
 
 XLogRecPtr
 pgraft_ha_durable_wal(void)
 {
 	XLogRecPtr	confirmed;
 	XLogRecPtr	flushed;
+	XLogRecPtr	lasting;
 
 	if (RecoveryInProgress())
 		return pg_atomic_read_u64(&pgraft_ha_shared->decoding_may);
+	lasting = lasting_wal();
 	flushed = GetFlushRecPtr(NULL);
 	confirmed = pg_atomic_read_u64(&pgraft_ha_shared->confirmed[SYNC_REP_WAIT_FLUSH]);
-	return Min(confirmed, flushed);
+	return Min(Min(confirmed, flushed), lasting);
+}
+
+/* Returns how far the reader of a permanent slot may get in mode async.  Other processes have no limit. */
+static XLogRecPtr
+lasting_wal(void)
+{
+	uint64		flushed[PGRAFT_HA_MAX_MEMBERS];
+	PgraftPermanentSlots permanent;
+
+	if (pgraft_ha_shared->document.mode != PGRAFT_HA_ASYNC || MyReplicationSlot == NULL)
+		return PGRAFT_ALL_WAL;
+	pgraft_get_permanent_slots(&permanent);
+	if (pgraft_find_permanent_slot(&permanent, NameStr(MyReplicationSlot->data.name)) == NULL)
+		return PGRAFT_ALL_WAL;
+	pgraft_ha_refresh_document(&document, &version);
+	for (int i = 0; i < document.n_members; i++)
+		flushed[i] = pgraft_ha_standby_flush(document.members[i].id);
+	return pgraft_lasting_wal(&document, flushed, XLOG_BLCKSZ);
 }
 
 bool
@@ -60,8 +85,6 @@ static bool
 awaited_standbys_have(XLogRecPtr lsn)
 {
 	static XLogRecPtr they_have = InvalidXLogRecPtr;
-	static PgraftHaDocument document;
-	static uint32 version = 0;
 	XLogRecPtr	least;
 
 	if (!PGRAFT_SYNCS_SLOTS || lsn <= they_have || pgraft_ha_shared->document.mode != PGRAFT_HA_ASYNC ||

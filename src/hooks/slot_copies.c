@@ -392,7 +392,7 @@ pgraft_define_ready_slots(void)
 	static char *ready_slots = NULL;
 
 	DefineCustomStringVariable("pgraft.ready_slots",
-							   "Shows the logical slots that this server would have as the next primary.",
+							   "Shows the logical and permanent slots that this server would have as the next primary.",
 							   NULL,
 							   &ready_slots,
 							   "",
@@ -404,6 +404,7 @@ static const char *
 show_ready_slots(void)
 {
 	List	   *slots = pgraft_ha_shared != NULL ? pgraft_list_logical_slots() : NIL;
+	PgraftPermanentSlots permanent = {0};
 	StringInfoData text;
 	ListCell   *cell;
 
@@ -416,5 +417,10 @@ show_ready_slots(void)
 		if (pgraft_slot_is_ready(slot, &marker))
 			appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "", NameStr(slot->data.name));
 	}
+	if (pgraft_ha_shared != NULL)
+		pgraft_get_permanent_slots(&permanent);
+	for (int i = 0; i < permanent.n; i++)
+		if (pgraft_permanent_slot_is_ready(&permanent.at[i]))
+			appendStringInfo(&text, "%s%s", text.len > 0 ? "," : "", NameStr(permanent.at[i].name));
 	return text.data;
 }

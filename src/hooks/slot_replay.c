@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * slot_replay.c
- *	  Keeps copies of the primary's logical slots, by replaying its records.
+ *	  Keeps copies of the primary's logical slots, by replaying its records.  A record of
+ *	  permanent physical slots is only stored (permanent_record.c).
  *
  * A copy is like a data page: it changes only after minRecoveryPoint covers the record.  So recovery
  * cannot end before that record, and replay completes a change that a crash has interrupted.
@@ -79,11 +80,16 @@ replay(XLogReaderState *record)
 	MemoryContext outer;
 
 	next_redo(record);
-	if (OidIsValid(message->dbId) || strcmp(message->message, PGRAFT_SLOTS_PREFIX) != 0)
+	if (OidIsValid(message->dbId))
 		return;
 
 	/* a standby cluster has no use for the slots of its source */
 	if (pgraft_ha_shared->document_loaded && pgraft_ha_shared->document.phase == PGRAFT_HA_FOLLOWING)
+		return;
+	if (strcmp(message->message, PGRAFT_PERMANENT_PREFIX) == 0)
+		pgraft_set_permanent_slots(message->message + message->prefix_size,
+								   (int) (message->message_size / sizeof(PgraftPermanentSlot)));
+	if (strcmp(message->message, PGRAFT_SLOTS_PREFIX) != 0)
 		return;
 	if (!has_stopped_sync)
 		pgraft_stop_slot_sync();

@@ -32,6 +32,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/copy.h"
 #include "pgraft/ha.h"
+#include "pgraft/member_files.h"
 #include "pgraft/pooler_settings.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
@@ -52,8 +53,9 @@ typedef enum PgraftMode
 } PgraftMode;
 
 static void define_timeouts(void);
-static void define_local_slots(void);
-static bool check_local_slots(char **newval, void **extra, GucSource source);
+static void define_slots(void);
+static bool check_slot_names(char **newval, void **extra, GucSource source);
+static bool check_permanent_slots(char **newval, void **extra, GucSource source);
 static bool parse_standbys(const char *text, int *number);
 static bool check_standbys(char **newval, void **extra, GucSource source);
 static void assign_standbys(const char *newval, void *extra);
@@ -87,6 +89,7 @@ static char *standbys_text = NULL;
 static int	standbys = 1;
 static char *settings_revision = NULL;
 static char *local_slots = NULL;
+static char *permanent_slots = NULL;
 static char *developer_disable = NULL;
 static char *developer_pause_at = NULL;
 
@@ -159,7 +162,7 @@ define_synchronous_settings(void)
 }
 
 static void
-define_local_slots(void)
+define_slots(void)
 {
 	DefineCustomStringVariable("pgraft.local_slots",
 							   "Lists the logical replication slots that do not move to the next primary.",
@@ -167,11 +170,18 @@ define_local_slots(void)
 							   &local_slots,
 							   "",
 							   PGC_SIGHUP, GUC_LIST_INPUT,
-							   check_local_slots, NULL, NULL);
+							   check_slot_names, NULL, NULL);
+	DefineCustomStringVariable("pgraft.permanent_slots",
+							   "Lists the physical replication slots of other tools that move to the next primary.",
+							   "The primary creates them if they are missing, and each standby keeps copies.  The primary's setting applies.",
+							   &permanent_slots,
+							   "",
+							   PGC_SIGHUP, GUC_LIST_INPUT,
+							   check_permanent_slots, NULL, NULL);
 }
 
 static bool
-check_local_slots(char **newval, void **extra pg_attribute_unused(), GucSource source pg_attribute_unused())
+check_slot_names(char **newval, void **extra pg_attribute_unused(), GucSource source pg_attribute_unused())
 {
 	List	   *items;
 	ListCell   *cell;
@@ -182,6 +192,52 @@ check_local_slots(char **newval, void **extra pg_attribute_unused(), GucSource s
 	if (!valid)
 		GUC_check_errdetail("The value must be a list of slot names, separated by commas.");
 	return valid;
+}
+
+static bool
+check_permanent_slots(char **newval, void **extra, GucSource source)
+{
+	List	   *items;
+
+	if (!check_slot_names(newval, extra, source) || !SplitIdentifierString(pstrdup(*newval), ',', &items))
+		return false;
+	if (list_length(items) > PGRAFT_MAX_PERMANENT_SLOTS)
+	{
+		GUC_check_errdetail("At most %d slots can be permanent.", PGRAFT_MAX_PERMANENT_SLOTS);
+		return false;
+	}
+	for (int i = 0; i < list_length(items); i++)
+	{
+		const char *name = list_nth(items, i);
+		int			first = 0;
+
+		while (strcmp(list_nth(items, first), name) != 0)
+			first++;
+		if (name[0] == '\0')
+			GUC_check_errdetail("The name of a slot must not be empty.");
+		else if (strstr(name, PGRAFT_OWN_SLOTS) == name)
+			GUC_check_errdetail("Names that begin with \"%s\" are reserved for the slots of pgraft.", PGRAFT_OWN_SLOTS);
+		else if (first < i)
+			GUC_check_errdetail("The slot \"%s\" is listed twice.", name);
+		else
+			continue;
+		return false;
+	}
+	return true;
+}
+
+List *
+pgraft_ha_permanent_names(void)
+{
+	List	   *items;
+
+	return SplitIdentifierString(pstrdup(permanent_slots), ',', &items) ? items : NIL;
+}
+
+bool
+pgraft_ha_is_permanent_slot(const char *name)
+{
+	return names(permanent_slots, name);
 }
 
 bool
@@ -195,7 +251,7 @@ pgraft_ha_define_settings(void)
 {
 	define_timeouts();
 	define_synchronous_settings();
-	define_local_slots();
+	define_slots();
 	DefineCustomEnumVariable("pgraft.mode",
 							 "Sets whether pgraft also decides which server is the PostgreSQL primary.",
 							 "With \"ha\", every start enters standby mode, and the cluster promotes one server.",

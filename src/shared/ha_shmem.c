@@ -130,6 +130,7 @@ pgraft_ha_create_shmem(void)
 		SpinLockInit(&pgraft_ha_shared->upstream_lock);
 		SpinLockInit(&pgraft_ha_shared->senders_lock);
 		SpinLockInit(&pgraft_ha_shared->latch_lock);
+		SpinLockInit(&pgraft_ha_shared->permanent_lock);
 		SpinLockInit(&pgraft_ha_shared->repairers_lock);
 		SpinLockInit(&pgraft_ha_shared->login_roles.lock);
 		SpinLockInit(&pgraft_ha_shared->position_reports.lock);

@@ -199,10 +199,10 @@ sub too_few
 	$cluster->start_node($id);
 	$cluster->wait_streaming($id);
 	$cluster->wait_until('what is missing is said',
-		sub { slurp_file($node->logfile, $offset) =~ /could not keep WAL for a member.*\n.*Raise "max_replication_slots"/ });
+		sub { slurp_file($node->logfile, $offset) =~ /could not keep WAL with the replication slot.*\n.*Raise "max_replication_slots"/ });
 	$cluster->eventually_is($id, "SELECT status FROM pgraft_health WHERE check_name = 'replication slots'", 'warning',
 		'pgraft_health reports a missing slot');
-	my @told = slurp_file($node->logfile, $offset) =~ /could not keep WAL for a member/g;
+	my @told = slurp_file($node->logfile, $offset) =~ /could not keep WAL with the replication slot/g;
 	is(scalar @told, 1, 'the log reports the missing slot once');
 	return;
 }

@@ -28,6 +28,7 @@ my $primary = $cluster->wait_primary;
 bounded_by_disk();
 own_bound();
 no_old_xmin();
+no_xmin_on_copy();
 logical_slot();
 lost_slot();
 done_testing();
@@ -95,12 +96,26 @@ sub no_old_xmin
 	return;
 }
 
+# A replica outside the cluster has used a standby's slot, whose name then becomes permanent.
+sub no_xmin_on_copy
+{
+	my ($id) = grep { $_ != $primary } $cluster->ids;
+
+	feed_back($id, 'replica');
+	$cluster->query($primary, "SELECT pgraft_set_settings('{pgraft.permanent_slots}', '{replica}')");
+	$cluster->eventually_is($id, "SELECT xmin IS NULL FROM pg_replication_slots WHERE slot_name = 'replica'", 't', 'the copy of a permanent slot keeps no xmin');
+	$cluster->query($primary, "SELECT pgraft_set_settings('{pgraft.permanent_slots}', '{NULL}')");
+	$cluster->eventually_is($id, 'SHOW pgraft.ready_slots', '', 'the slot is no longer permanent');
+	$cluster->query($id, "SELECT pg_drop_replication_slot('replica')");
+	return;
+}
+
 # As a standby that is no member does, which has queries and then goes away.
 sub feed_back
 {
 	my ($id, $slot) = @_;
 	my $node = $cluster->node($id);
-	my $xid = $cluster->query($id, 'SELECT txid_current()');
+	my $xid = $cluster->query($primary, 'SELECT txid_current()');
 	my $lsn = $cluster->query($id, "SELECT lsn FROM pg_create_physical_replication_slot('$slot', true)");
 	my $socket = IO::Socket::UNIX->new(Peer => $node->host . '/.s.PGSQL.' . $node->port) or die "could not connect: $!";
 	my $send = sub { my ($type, $body) = @_; syswrite($socket, $type . pack('N', length($body) + 4) . $body) or die "could not send: $!"; };

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_slot_policy.c
- *	  The decisions about logical slots that fail over.
+ *	  The decisions about logical and permanent slots that fail over.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -99,12 +99,90 @@ test_history(void)
 	ok(!pgraft_slot_fits_history(&document, &copy), "a standby cluster keeps no slot of its source");
 }
 
+/* Segments have 100 bytes here, and the WAL ends at 1050. */
+static void
+test_copy_positions(void)
+{
+	static const struct
+	{
+		const char *name;
+		uint64		recorded;
+		uint64		own;
+		uint64		limit;
+		bool		has_wal;
+		uint64		position;
+	}			rows[] = {
+		{"a new copy takes the recorded position", 820, 0, 300, true, 820},
+		{"a new copy does so without the WAL, too", 820, 0, 300, false, 820},
+		{"a copy advances", 820, 710, 300, true, 820},
+		{"a copy advances towards WAL that is missing", 820, 710, 300, false, 820},
+		{"a copy beyond the limit advances", 820, 100, 300, true, 820},
+		{"a copy goes back with the primary's slot", 820, 1000, 300, true, 820},
+		{"a copy does not go back to missing WAL", 820, 1000, 300, false, 1000},
+		{"a copy does not go back beyond the limit", 699, 1000, 300, true, 1000},
+		{"a copy on an abandoned timeline goes back in any case", 820, 1051, 300, false, 820},
+		{"the limit counts whole segments", 700, 0, 300, true, 700},
+		{"no copy is created beyond the limit", 699, 0, 300, true, 0},
+		{"a copy is dropped at the limit", 699, 699, 300, true, 0},
+		{"a limit of 0 allows the last segment", 1000, 0, 0, true, 1000},
+		{"without a limit, any position is retained", 1, 0, PGRAFT_ALL_WAL, true, 1},
+		{"a lost slot gets no copy", 0, 0, 300, false, 0},
+		{"the copy of a lost slot stays within the limit", 0, 820, 300, false, 820},
+		{"the copy of a lost slot is dropped at the limit", 0, 699, 300, false, 0}
+	};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		PgraftCopyInput input = {rows[i].recorded, rows[i].own, 1050, rows[i].limit, 100, rows[i].has_wal};
+
+		is_u64(pgraft_choose_copy_position(&input), rows[i].position, rows[i].name);
+	}
+}
+
+/* Member 1 is the primary, and member 3 may never be.  Pages have 100 bytes. */
+static void
+test_lasting_wal(void)
+{
+	static const struct
+	{
+		const char *name;
+		int			n_members;
+		uint64		maximum_lag;
+		uint64		flushed[4];
+		uint64		lasting;
+	}			rows[] = {
+		{"the candidate with the most WAL counts", 4, 300, {0, 0, 920, 980}, 980},
+		{"a member that may not lead does not count", 4, 300, {0, 990, 920, 0}, 920},
+		{"without standbys, the allowed lag counts, in whole pages", 4, 300, {0, 0, 0, 0}, 700},
+		{"a candidate beyond the allowed lag holds nothing back", 4, 300, {0, 0, 500, 0}, 700},
+		{"a lag beyond the start of the WAL allows nothing", 4, 2000, {0, 0, 0, 0}, 0},
+		{"without a candidate, all WAL lasts", 2, 300, {0, 0}, PGRAFT_ALL_WAL}
+	};
+
+	memset(&document, 0, sizeof(document));
+	document.primary = 1;
+	document.primary_lsn = 1050;
+	document.members[0].id = 1;
+	document.members[1].id = 3;
+	document.members[1].role_flags = PGRAFT_HA_NEVER_PRIMARY;
+	document.members[2].id = 4;
+	document.members[3].id = 5;
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		document.n_members = rows[i].n_members;
+		document.maximum_lag = rows[i].maximum_lag;
+		is_u64(pgraft_lasting_wal(&document, rows[i].flushed, 100), rows[i].lasting, rows[i].name);
+	}
+}
+
 int
 main(void)
 {
 	test_quiet_wal();
 	test_replay();
 	test_history();
+	test_copy_positions();
+	test_lasting_wal();
 	ok(!pgraft_slot_is_forgotten(59999, 1000) && pgraft_slot_is_forgotten(60000, 1000), "a slot is forgotten after a minute");
 	ok(!pgraft_slot_is_forgotten(4999, 1 << 24) && pgraft_slot_is_forgotten(5000, 1 << 24), "a slot that is far behind is forgotten sooner");
 	return tap_done();

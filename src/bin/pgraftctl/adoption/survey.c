@@ -65,7 +65,9 @@ ctl_survey_server(PGconn *connection)
 	warn_of(connection, "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'physical'"
 			" UNION SELECT application_name FROM pg_stat_replication WHERE pid NOT IN"
 			" (SELECT active_pid FROM pg_replication_slots WHERE active)",
-			"these standbys and physical slots do not become members", "They follow this machine only until the first switchover.");
+			"these standbys and physical slots do not become members",
+			"They follow this machine only until the first switchover.  To keep a slot, list it in \"settings.pgraft.permanent_slots\", "
+			"and give its reader the addresses of all members.");
 	warn_of(connection, "SELECT slot_name FROM pg_replication_slots WHERE slot_type = 'logical'",
 			"these logical slots need preparation before the first switchover", "See \"Slots and logical replication\" in the manual.");
 	warn_of(connection, "SELECT subname FROM pg_subscription WHERE subenabled",

@@ -123,7 +123,7 @@ static const Translation settings[] = {
 	},
 	{.words = "slots|ignore_slots",
 		.hint = "Create slots on the primary.  Logical slots move to the next primary, except those in "
-		"\"pgraft.local_slots\".  Your own physical slots stay on one server."
+		"\"pgraft.local_slots\".  Physical slots move if \"pgraft.permanent_slots\" names them."
 	},
 	{.words = "standby_cluster",
 		.hint = "\"pgraftctl init --source\" creates a standby cluster.  For a second site within one "

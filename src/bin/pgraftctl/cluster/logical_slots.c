@@ -1,7 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * logical_slots.c
- *	  Names the logical replication slots that a command is about to lose.
+ *	  Names the logical replication slots that a command is about to lose, and the permanent physical
+ *	  ones that it would leave with a gap.
  *
  * A former primary drops its logical slots (src/ha/logical_slots.c), and a repair replaces those of
  * any server.  A slot survives only if the next primary has a ready copy, from PostgreSQL or from pgraft.
@@ -54,6 +55,7 @@ typedef struct SlotFile
 
 static void warn_of_primary(PGconn *connection, const PGresult *members, int primary, int target,
 							bool accepts_loss);
+static void warn_of_gaps(PGconn *connection, const PGresult *members, int primary, int target);
 static char *query_member(PGconn *connection, const PGresult *members, int row, const char *sql);
 static bool has_logical_wal(PGconn *connection);
 static int	find_row(const PGresult *members, int column);
@@ -79,12 +81,17 @@ ctl_warn_of_slots(PGconn *connection, CtlSlotRisk risk, const char *member)
 				(risk == CTL_RISK_SWITCHOVER || has_logical_wal(connection)))
 				warn_of_primary(connection, members, primary, named,
 								risk == CTL_RISK_FAILOVER && member != NULL);
+			if (has_successor && named != primary && risk == CTL_RISK_SWITCHOVER)
+				warn_of_gaps(connection, members, primary, named);
 			break;
 		case CTL_RISK_STOP:
 		case CTL_RISK_REMOVAL:
 			if (has_successor && named == primary &&
 				(risk == CTL_RISK_REMOVAL || find_row(members, CLUSTER_IS_PAUSED) < 0))
+			{
 				warn_of_primary(connection, members, primary, -1, false);
+				warn_of_gaps(connection, members, primary, -1);
+			}
 			break;
 		case CTL_RISK_CLONE:
 			if (named >= 0 && named != primary)
@@ -148,6 +155,31 @@ warn_of_primary(PGconn *connection, const PGresult *members, int primary, int ta
 	{
 		pg_log_warning("could not query a standby for its copies of the logical replication slots");
 		pg_log_warning_detail("A change of the primary loses them, unless the next primary has ready copies.");
+	}
+}
+
+/* Warns of the permanent slots that are not ready on the target, or with -1 on a standby that answers. */
+static void
+warn_of_gaps(PGconn *connection, const PGresult *members, int primary, int target)
+{
+	char	   *slots = ctl_value(ctl_try_query(connection, "SELECT 1 WHERE pg_catalog.current_setting('pgraft.permanent_slots', true) <> ''",
+												0, NULL, CTL_ANSWER_SECONDS)) == NULL ? NULL :
+		query_member(connection, members, primary, "SELECT pg_catalog.string_agg(slot_name::text, ',')"
+					 " FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND " IS_READY);
+
+	for (int i = 0; i < PQntuples(members) && slots != NULL; i++)
+	{
+		char	   *lacking = i == primary || (target >= 0 && i != target) ? NULL :
+			query_member(connection, members, i, psprintf("SELECT pg_catalog.string_agg(slot_name, ', ' ORDER BY slot_name)"
+														  " FROM pg_catalog.unnest(pg_catalog.string_to_array('%s', ',')) slot_name"
+														  " WHERE " IS_READY " IS NOT TRUE", slots));
+
+		if (lacking == NULL)
+			continue;
+		fflush(stdout);
+		pg_log_warning("member %s has no ready copy of these permanent replication slots: %s",
+					   PQgetvalue(members, i, MEMBER_ID), lacking);
+		pg_log_warning_detail("If it becomes the primary now, their readers can have a gap.");
 	}
 }
 

@@ -30,7 +30,8 @@ typedef enum PatroniSetting
 	PATRONI_ASYNC,
 	PATRONI_NODE_COUNT,
 	PATRONI_TTL,
-	PATRONI_SLOTS
+	PATRONI_SLOTS,
+	PATRONI_PHYSICAL_SLOTS
 } PatroniSetting;
 
 static const char *const patroni_query =
@@ -39,7 +40,10 @@ static const char *const patroni_query =
 " CASE WHEN sync THEN nullif(substring(c ->> 'synchronous_node_count' FROM '^[0-9]+$'), '1') END,"
 " coalesce(substring(c ->> 'ttl' FROM '^[0-9]+$'), '30'),"
 " CASE WHEN jsonb_typeof(c -> 'slots') = 'object'"
-" THEN (SELECT string_agg(k, ', ' ORDER BY k) FROM jsonb_object_keys(c -> 'slots') k) END"
+" THEN (SELECT string_agg(k, ', ' ORDER BY k) FROM jsonb_object_keys(c -> 'slots') k) END,"
+" CASE WHEN jsonb_typeof(c -> 'slots') = 'object'"
+" THEN (SELECT string_agg(key, ',' ORDER BY key) FROM jsonb_each(c -> 'slots')"
+" WHERE key ~ '^[a-z0-9_]+$' AND value ->> 'plugin' IS NULL) END"
 " FROM (SELECT $1::jsonb) f (c),"
 " LATERAL (SELECT coalesce(c ->> 'synchronous_mode' ~* '^(true|on|yes|1|quorum)$', false)) m (sync)";
 
@@ -90,6 +94,7 @@ add_patroni(PQExpBuffer text, const PGresult *patroni, bool has_standby_names)
 {
 	const char *count = value_of(patroni, PATRONI_NODE_COUNT);
 	const char *slots = value_of(patroni, PATRONI_SLOTS);
+	const char *physical = value_of(patroni, PATRONI_PHYSICAL_SLOTS);
 
 	if (value_of(patroni, PATRONI_STRICT) != NULL)
 		appendPQExpBufferStr(text, "  - Patroni's synchronous_mode_strict.  With two servers, commits continue without the standby.\n"
@@ -103,8 +108,11 @@ add_patroni(PQExpBuffer text, const PGresult *patroni, bool has_standby_names)
 	appendPQExpBuffer(text, "  - Patroni's ttl of %s s.  \"pgraft.failover_timeout\" says when a silent primary is replaced.\n",
 					  value_of(patroni, PATRONI_TTL));
 	if (slots != NULL)
-		appendPQExpBuffer(text, "  - Patroni's permanent slots: %s.  They stay on this server, and pgraft does not copy them to standbys.\n",
+		appendPQExpBuffer(text, "  - Patroni's permanent slots: %s.  Logical slots move to the next primary without a setting.\n",
 						  slots);
+	if (physical != NULL)
+		appendPQExpBuffer(text, "    For the physical ones, except those of members, run: pgraftctl config set pgraft.permanent_slots=%s\n",
+						  physical);
 	appendPQExpBufferStr(text, "  - Patroni's tags and callbacks.  \"Patroni's settings\" in the manual has their counterparts.\n");
 }
 

@@ -22,7 +22,9 @@
 #include "server/server.h"
 
 #define OLD_SLOTS \
-	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'"
+	" FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND NOT active AND slot_name !~ '^pgraft_'" \
+	" AND slot_name <> ALL (pg_catalog.regexp_split_to_array(" \
+	"pg_catalog.lower(coalesce(pg_catalog.current_setting('pgraft.permanent_slots', true), '')), '[^a-z0-9_]+'))"
 
 /* Patroni copies logical slots to its standbys.  Those that PostgreSQL synchronizes are kept up to date. */
 #define COPIED_SLOTS \

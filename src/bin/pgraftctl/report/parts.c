@@ -42,7 +42,7 @@
 	"|primary_slot_name|recovery_target_timeline|log_destination|DateStyle|TimeZone|log_timezone" \
 	"|lc_(collate|ctype|messages|monetary|numeric|time)|server_encoding|(pgraft[.])?ssl_(ca|cert|crl|key)_file" \
 	"|pgraft[.](cluster_id|name|address|listen_address|postgres_address|data_dir|initial_cluster|site" \
-	"|standby_sites|synchronous_standbys|local_slots|http_listen_addresses|http_password_file))$'"
+	"|standby_sites|synchronous_standbys|(local|permanent)_slots|http_listen_addresses|http_password_file))$'"
 
 /* Whether a setting's value may be shown.  An unknown setting has no row in pg_settings. */
 #define IS_PLAIN_SETTING(name, value) \
