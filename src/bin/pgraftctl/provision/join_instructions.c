@@ -34,7 +34,8 @@ static void print_command(const CtlOptions *options, const char *directory, cons
 void
 ctl_print_next(const CtlOptions *options, const char *login)
 {
-	if (ctl_is_loopback(options->address))
+	/* without certificates, even a host name can stand only for this machine */
+	if (options->certificates == NULL || ctl_is_loopback(options->address))
 		print_local(options, login);
 	else
 		print_remote(options, login);
