@@ -134,7 +134,7 @@ run_password_sql(CtlOptions *options)
 		return CTL_USAGE;
 
 	/* libpq computes a verifier only for a connection, but takes a failed one */
-	printf("%s;\n%s;\n", ctl_hide_statements,
+	printf("%s;\n%s;\n", ctl_before_password,
 		   ctl_password_statement(ctl_begin_connection("invalid"), options->arguments[0], password, CTL_SCRAM, false));
 	return CTL_OK;
 }

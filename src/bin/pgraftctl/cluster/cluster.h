@@ -645,6 +645,18 @@ extern void ctl_warn_of_slots_at_restore(const char *data_directory);
 extern bool ctl_make_objects(PGconn *connection, const char *data_directory, const char *name);
 
 /*
+ * Runs a statement that creates such objects.  From then on, the session does not fire the user's triggers.
+ * Returns false after an error message.
+ */
+extern bool ctl_run_own_ddl(PGconn *connection, const char *sql);
+
+/* A statement that keeps later verifiers out of logs and statistics, and lets credcheck take them. */
+extern const char ctl_before_password[];
+
+/* Runs that statement, and then one that gives the role a verifier.  Returns false after an error message. */
+extern bool ctl_set_password(PGconn *connection, const char *role, const char *sql);
+
+/*
  * Drops the members' slots and roles in a server that has left its cluster, and on request the extension.
  * A failure is only a warning.
  */

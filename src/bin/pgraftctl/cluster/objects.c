@@ -38,6 +38,21 @@
 	"SELECT pg_catalog.format('DROP OWNED BY %1$I; DROP ROLE %1$I', rolname) FROM pg_catalog.pg_roles" \
 	" WHERE rolname IN (" names ")"
 
+/* Before PostgreSQL 17, a trigger with ENABLE ALWAYS or ENABLE REPLICA still fires. */
+#define SKIP_TRIGGERS \
+	"SELECT pg_catalog.set_config(name, value, false) FROM (VALUES ('session_replication_role', 'replica')," \
+	" ('event_triggers', 'off')) s (name, value) JOIN pg_catalog.pg_settings USING (name)"
+
+#define REMAINING_TRIGGERS \
+	"SELECT pg_catalog.string_agg(pg_catalog.format('ALTER EVENT TRIGGER %I DISABLE;', evtname), ' ')" \
+	" FROM pg_catalog.pg_event_trigger WHERE evtenabled IN ('A', 'R') AND pg_catalog.current_setting('event_triggers', true) IS NULL"
+
+const char	ctl_before_password[] =
+"SELECT set_config(name, value, false) FROM (VALUES ('log_statement', 'none'),"
+" ('log_min_duration_statement', '-1'), ('log_min_duration_sample', '-1'), ('log_transaction_sample_rate', '0'),"
+" ('log_min_error_statement', 'panic'), ('pg_stat_statements.track_utility', 'off'),"
+" ('credcheck.encrypted_password_allowed', 'on')) s (name, value)";
+
 /* Once, in the first member's database; every clone has it. */
 static const char *const preparation[] = {
 	"CREATE EXTENSION IF NOT EXISTS pgraft SCHEMA public",
@@ -53,15 +68,45 @@ static void run_each(PGconn *connection, const char *query);
 bool
 ctl_make_objects(PGconn *connection, const char *data_directory, const char *name)
 {
-	bool		good = true;
-	int			code;
+	for (size_t i = 0; i < lengthof(preparation); i++)
+		if (!ctl_run_own_ddl(connection, preparation[i]))
+			return false;
+	return ctl_make_role(connection, data_directory, name);
+}
 
-	for (size_t i = 0; good && i < lengthof(preparation); i++)
-	{
-		PQclear(ctl_query(connection, preparation[i], 0, NULL, &code));
-		good = code == CTL_OK;
-	}
-	return good && ctl_make_role(connection, data_directory, name);
+/* A user's trigger would not find its tables in our search path, or would pass the statement on. */
+bool
+ctl_run_own_ddl(PGconn *connection, const char *sql)
+{
+	const char *triggers;
+
+	if (!ctl_succeeded(ctl_query(connection, SKIP_TRIGGERS, 0, NULL, NULL)))
+		return false;
+	if (ctl_succeeded(ctl_try_query(connection, sql, 0, NULL, CTL_USER_TIMEOUT)))
+		return true;
+	pg_log_error("could not create pgraft's objects in database \"%s\": %s", PQdb(connection), ctl_reason(connection));
+	triggers = ctl_value(ctl_try_query(connection, REMAINING_TRIGGERS, 0, NULL, CTL_ANSWER_SECONDS));
+	if (triggers != NULL)
+		pg_log_error_hint("If an event trigger is the cause, disable it until this command has succeeded: %s", triggers);
+	return false;
+}
+
+bool
+ctl_set_password(PGconn *connection, const char *role, const char *sql)
+{
+	PGresult   *result;
+	bool		is_set;
+
+	/* only a superuser may change these settings */
+	PQclear(ctl_try_query(connection, ctl_before_password, 0, NULL, CTL_USER_TIMEOUT));
+	result = ctl_try_query(connection, sql, 0, NULL, CTL_USER_TIMEOUT);
+	is_set = PQresultStatus(result) == PGRES_COMMAND_OK;
+	if (!is_set)
+		pg_log_error("could not set the password of role \"%s\": %s", role, ctl_reason(connection));
+	if (ctl_has_state(result, "22") || ctl_has_state(result, "28") || ctl_has_state(result, "P0"))
+		pg_log_error_hint("pgraftctl sends each password as a SCRAM verifier.  If a library in \"shared_preload_libraries\" checks passwords, exempt this role there.");
+	PQclear(result);
+	return is_set;
 }
 
 /* Releases up to 1.3 also granted the functions in template1. */
@@ -70,6 +115,7 @@ ctl_drop_objects(PGconn *connection, const char *endpoint, bool with_extension)
 {
 	PGconn	   *template = ctl_connect_within(psprintf("%s dbname=template1", endpoint), 5);
 
+	PQclear(ctl_try_query(connection, SKIP_TRIGGERS, 0, NULL, CTL_USER_TIMEOUT));
 	if (PQstatus(template) == CONNECTION_OK)
 		run_each(template, "SELECT 'DROP OWNED BY pgraft_replication' FROM pg_catalog.pg_roles"
 				 " WHERE rolname = 'pgraft_replication'");
@@ -139,9 +185,9 @@ ctl_make_role(PGconn *connection, const char *data_directory, const char *name)
 	/* the server lets nobody else change it (member_roles.c) */
 	if (code == CTL_OK)
 		PQclear(ctl_query(connection, "SET application_name = 'pgraftctl'", 0, NULL, &code));
-	if (code == CTL_OK)
-		PQclear(ctl_query(connection, psprintf("ALTER ROLE %s LOGIN PASSWORD %s", identifier, literal),
-						  0, NULL, &code));
+	if (code == CTL_OK &&
+		!ctl_set_password(connection, role, psprintf("ALTER ROLE %s LOGIN PASSWORD %s", identifier, literal)))
+		code = CTL_FAILED;
 	PQfreemem(identifier);
 	PQfreemem(encrypted);
 	PQfreemem(literal);

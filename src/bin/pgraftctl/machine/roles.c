@@ -28,11 +28,6 @@
 
 static void execute(const CtlOptions *options, PGconn *primary, const char *sql);
 
-const char	ctl_hide_statements[] =
-"SELECT set_config(name, value, false) FROM (VALUES ('log_statement', 'none'),"
-" ('log_min_duration_statement', '-1'), ('log_min_duration_sample', '-1'), ('log_transaction_sample_rate', '0'),"
-" ('log_min_error_statement', 'panic'), ('pg_stat_statements.track_utility', 'off')) s (name, value)";
-
 char *
 ctl_verifier_of(PGconn *connection, const char *role)
 {
@@ -91,12 +86,12 @@ ctl_apply_role(const CtlOptions *options, PGconn *primary, const char *role, con
 {
 	bool		differs = !ctl_verifier_matches(ctl_verifier_of(primary, role), password);
 
-	if (differs)
+	if (differs && !options->check)
 	{
 		bool		is_new = ctl_ask(primary, "SELECT 1 FROM pg_roles WHERE rolname = $1", role)[0] == '\0';
 
-		execute(options, primary, ctl_hide_statements);
-		execute(options, primary, ctl_password_statement(primary, role, password, method, is_new));
+		ctl_exit_unless(ctl_set_password(primary, role,
+										 ctl_password_statement(primary, role, password, method, is_new)));
 	}
 	(void) ctl_report_change(differs, psprintf("role %s", role));
 }

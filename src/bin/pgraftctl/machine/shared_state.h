@@ -80,9 +80,6 @@ extern bool ctl_apply_rules(const CtlShared *shared, PGconn *connection, const c
 
 /* ---- roles.c ---- */
 
-/* Keeps the statements that follow, and so their verifiers, out of the server's log and statistics. */
-extern const char ctl_hide_statements[];
-
 /* Returns the stored form of a role's password, or "".  Exits if the query fails. */
 extern char *ctl_verifier_of(PGconn *connection, const char *role);
 

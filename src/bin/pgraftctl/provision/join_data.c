@@ -70,8 +70,8 @@ make_extension(PGconn *connection)
 
 	if (there != NULL || code != CTL_OK)
 		return code == CTL_OK;
-	if (!ctl_succeeded(ctl_query(connection, "CREATE SCHEMA IF NOT EXISTS pgraft", 0, NULL, NULL)) ||
-		!ctl_succeeded(ctl_query(connection, "CREATE EXTENSION pgraft SCHEMA pgraft", 0, NULL, NULL)))
+	if (!ctl_run_own_ddl(connection, "CREATE SCHEMA IF NOT EXISTS pgraft") ||
+		!ctl_run_own_ddl(connection, "CREATE EXTENSION pgraft SCHEMA pgraft"))
 		return false;
 	ctl_find_schema(connection);
 	return true;

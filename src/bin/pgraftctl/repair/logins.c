@@ -19,7 +19,7 @@
 /* Statements that give the members' roles the verifiers that the cluster has recorded */
 #define OUTDATED_ROLES \
 	"SELECT format(CASE WHEN EXISTS (SELECT FROM pg_roles WHERE rolname = key) THEN 'ALTER ROLE %I LOGIN PASSWORD %L'" \
-	" ELSE 'CREATE ROLE %I LOGIN REPLICATION IN ROLE pgraft_replication PASSWORD %L' END, key, value)" \
+	" ELSE 'CREATE ROLE %I LOGIN REPLICATION IN ROLE pgraft_replication PASSWORD %L' END, key, value), key" \
 	" FROM json_each_text(current_setting('pgraft.member_verifiers', true)::json)"
 
 static bool restore_verifiers(PGconn *primary);
@@ -60,7 +60,7 @@ restore_verifiers(PGconn *primary)
 	for (int i = 0; i < PQntuples(statements) && succeeded; i++)
 		succeeded = ctl_succeeded(ctl_query(primary, "SELECT set_config('application_name', 'pgraftctl', false),"
 											" set_config('synchronous_commit', 'local', false)", 0, NULL, NULL)) &&
-			ctl_succeeded(ctl_query(primary, PQgetvalue(statements, i, 0), 0, NULL, NULL));
+			ctl_set_password(primary, PQgetvalue(statements, i, 1), PQgetvalue(statements, i, 0));
 	PQclear(statements);
 	return succeeded;
 }

@@ -150,7 +150,7 @@ set_password(PGconn *connection, const char *password)
 
 	if (verifier == NULL)
 		return ctl_fail("could not encrypt the password: %s", ctl_reason(connection));
-	return ctl_succeeded(ctl_query(connection, psprintf("ALTER ROLE SESSION_USER PASSWORD '%s'", verifier), 0, NULL, NULL));
+	return ctl_set_password(connection, PQuser(connection), psprintf("ALTER ROLE SESSION_USER PASSWORD '%s'", verifier));
 }
 
 /*
