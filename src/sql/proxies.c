@@ -12,6 +12,7 @@
  */
 #include "postgres.h"
 
+#include "access/xact.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
 #include "common/hashfn.h"
@@ -45,6 +46,7 @@ PG_FUNCTION_INFO_V1(pgraft_sql_hold_clients);
 PG_FUNCTION_INFO_V1(pgraft_sql_stat_proxies);
 
 static bool await_service(FunctionCallInfo fcinfo, PgraftRow *row);
+static void hide_duration(FunctionCallInfo fcinfo);
 static uint64 hash_members(void);
 static int	count_sessions(void);
 static const char *find_service(void);
@@ -103,6 +105,7 @@ await_service(FunctionCallInfo fcinfo, PgraftRow *row)
 	end = pgraft_monotonic_ms() + (raft_time) Max(PG_GETARG_INT32(3), 0);
 	pgraft_check_plain_text(name, "name", NAMEDATALEN);
 	pgraft_release_snapshot(fcinfo);
+	hide_duration(fcinfo);
 	pgraft_record_proxy(name, released);
 	ConditionVariablePrepareToSleep(&pgraft_ha_shared->lease_changed);
 	while (strcmp(service = find_service(), seen) == 0 && !ConfigReloadPending &&
@@ -117,6 +120,26 @@ await_service(FunctionCallInfo fcinfo, PgraftRow *row)
 	pgraft_row_string(row, service);
 	pgraft_row_u64(row, pg_atomic_read_u64(&pgraft_ha_shared->serving_epoch));
 	return strcmp(service, seen) == 0 && strcmp(service, "leaving") != 0 && !ConfigReloadPending;
+}
+
+/*
+ * Keeps the wait from counting as a slow statement, if its transaction does nothing else.  The settings end
+ * with that transaction, which in the extended protocol is after the duration has been logged.
+ */
+static void
+hide_duration(FunctionCallInfo fcinfo)
+{
+	static const char *const quiet[][2] = {
+		{"log_min_duration_statement", "-1"}, {"log_min_duration_sample", "-1"}, {"auto_explain.log_min_duration", "-1"},
+		{"pg_stat_statements.track", "none"}, {"pg_stat_monitor.pgsm_track", "none"}
+	};
+
+	if (IsTransactionBlock() || !pgraft_is_whole_statement(fcinfo))
+		return;
+	for (int i = 0; i < (int) lengthof(quiet); i++)
+		if (GetConfigOption(quiet[i][0], true, false) != NULL)
+			(void) set_config_option(quiet[i][0], quiet[i][1], PGC_SUSET, PGC_S_SESSION,
+									 GUC_ACTION_LOCAL, true, DEBUG1, false);
 }
 
 /* Returns a hash of what a proxy's query of the members depends on, while no standby lags. */

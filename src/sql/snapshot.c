@@ -30,13 +30,12 @@
 #include "support.h"
 
 static bool may_commit(FunctionCallInfo fcinfo);
-static bool is_whole_statement(FunctionCallInfo fcinfo);
 static bool is_call_of_client(FunctionCallInfo fcinfo);
 
 void
 pgraft_release_snapshot(FunctionCallInfo fcinfo)
 {
-	if (!RecoveryInProgress() || IsolationUsesXactSnapshot() || !is_whole_statement(fcinfo))
+	if (!RecoveryInProgress() || IsolationUsesXactSnapshot() || !pgraft_is_whole_statement(fcinfo))
 		return;
 
 	/* an open cursor has a snapshot of its own */
@@ -88,9 +87,8 @@ may_commit(FunctionCallInfo fcinfo)
 		!((CallContext *) fcinfo->context)->atomic && !IsSubTransaction();
 }
 
-/* Returns whether the client has sent "SELECT function(arguments)", with this very call. */
-static bool
-is_whole_statement(FunctionCallInfo fcinfo)
+bool
+pgraft_is_whole_statement(FunctionCallInfo fcinfo)
 {
 	const Plan *plan;
 

@@ -193,6 +193,9 @@ extern void pgraft_row_store(PgraftRow *row, FunctionCallInfo fcinfo);
 /* Returns the row as the result of a function with a composite type. */
 extern Datum pgraft_row_result(PgraftRow *row, FunctionCallInfo fcinfo);
 
+/* Returns whether the client has sent "SELECT function(arguments)", with this very call. */
+extern bool pgraft_is_whole_statement(FunctionCallInfo fcinfo);
+
 /* Stops advertising the session's xmin on a standby, if that is safe. */
 extern void pgraft_release_snapshot(FunctionCallInfo fcinfo);
 
