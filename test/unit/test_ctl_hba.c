@@ -23,6 +23,10 @@
 	"host postgres +pgraft_replication all scram-sha-256\n"
 #define BEGIN "# BEGIN pgraft shared rules: changes here are overwritten.  Use \"pgraftctl hba\".\n"
 #define END "# END pgraft shared rules\n"
+#define ADMIN "local all postgres peer\n"
+#define SOCKET "local all shop scram-sha-256\n"
+#define LOOPBACK "host all all ::1/128 md5\n"
+#define COPY "local replication all peer\n"
 #define OWN "local all all peer\n"
 #define RULE "host shop shop 10.0.0.0/8 md5\n"
 
@@ -147,9 +151,14 @@ test_members(void)
 			"the members' rules are removed in another layout");
 	is_text(ctl_hba_without_cluster(ctl_hba_with_members("a\r\nb", "hostssl")), "a\r\nb", "the way back is exact");
 	is_text(ctl_hba_without_cluster(MEMBERS BEGIN RULE END OWN), RULE OWN, "a server that leaves keeps the shared rules");
-	is_text(ctl_hba_without_duplicates(BEGIN OWN RULE "host all all ::1/128 md5\n" END OWN RULE "host all all ::1/128 md5\nhost a b all md5\n"),
-			BEGIN OWN RULE "host all all ::1/128 md5\n" END OWN "host all all ::1/128 md5\nhost a b all md5\n",
-			"only a shared rule for other machines replaces the member's own");
+	is_text(ctl_hba_without_duplicates(BEGIN ADMIN SOCKET OWN RULE LOOPBACK END "# a\n" ADMIN SOCKET OWN RULE LOOPBACK "host a b all md5\n"),
+			BEGIN ADMIN SOCKET OWN RULE LOOPBACK END "# a\n" ADMIN OWN "host a b all md5\n",
+			"a shared rule replaces the member's own, unless each Debian cluster has it");
+	is_text(ctl_hba_without_duplicates(BEGIN SOCKET COPY OWN END SOCKET COPY OWN),
+			BEGIN SOCKET COPY OWN END ADMIN COPY,
+			"the superuser keeps its socket, and Debian's rules have Debian's order");
+	is_text(ctl_hba_follow_member(ADMIN OWN RULE COPY, BEGIN OWN END COPY), ADMIN RULE COPY,
+			"a new machine loses only those of Debian's rules that are not the other member's own");
 	is_text(ctl_hba_with_tls("host    a\r\n\thost\tb\nhostnossl c\n#host    d\nx \\\nhost e"),
 			"hostssl a\r\n\thostssl\tb\nhostnossl c\n#host    d\nx \\\nhost e", "each host rule requires TLS");
 }

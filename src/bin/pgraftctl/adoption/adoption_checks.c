@@ -24,8 +24,8 @@
 static bool check_layout(PGconn *connection);
 static bool check_keys(const CtlSpec *spec, const CtlSurvey *survey);
 static bool covers(const char *key, const char *given, const char *needed);
-static bool check_rules(const CtlSpec *spec, const CtlSurvey *survey);
-static bool check_backups(const CtlApply *apply, PGconn *connection, const CtlSurvey *survey);
+static bool check_rules(const CtlSpec *spec, const char *key, const CtlList *rules);
+static bool check_backups(const CtlApply *apply, const CtlSurvey *survey);
 static bool check_passwords(const CtlApply *apply, PGconn *connection);
 static bool check_password(PGconn *connection, const char *role, const char *password, const char *file);
 static bool check_superuser_rules(const CtlSpec *spec, PGconn *connection);
@@ -56,8 +56,9 @@ ctl_check_adoption(const CtlApply *apply)
 	passed = survey.n_obstacles == 0;
 	passed &= check_layout(connection);
 	passed &= check_keys(spec, &survey);
-	passed &= check_rules(spec, &survey);
-	passed &= check_backups(apply, connection, &survey);
+	passed &= check_rules(spec, "hba", &survey.rules);
+	passed &= check_rules(spec, "ident", &survey.maps);
+	passed &= check_backups(apply, &survey);
 	passed &= check_passwords(apply, connection);
 	passed &= check_superuser_rules(spec, connection);
 	passed &= check_as_member(apply);
@@ -97,8 +98,12 @@ check_keys(const CtlSpec *spec, const CtlSurvey *survey)
 	{
 		const char *key = survey->keys.names[i];
 		const char *given = ctl_spec_get(spec, key);
+		int			least = ctl_find_setting(&survey->least, key);
 
-		if (covers(key, given, survey->keys.values[i]))
+		if (covers(key, given, survey->keys.values[i]) ||
+			(ctl_spec_has_backups(spec) && ctl_is_archiving_key(key)) ||
+			(least >= 0 && given != NULL &&
+			 ctl_number_of(given) >= ctl_number_of(survey->least.values[least])))
 			continue;
 		if (given != NULL)
 			appendPQExpBuffer(differences, "-%s", ctl_conf_entry(key, given));
@@ -125,25 +130,25 @@ covers(const char *key, const char *given, const char *needed)
 	return true;
 }
 
-/* Checks that the file has the server's rules in their order.  It may have more. */
+/* Checks that the file has the server's rules or user maps in their order.  It may have more. */
 static bool
-check_rules(const CtlSpec *spec, const CtlSurvey *survey)
+check_rules(const CtlSpec *spec, const char *key, const CtlList *rules)
 {
-	const CtlListCell *rule = survey->rules.head;
+	const CtlListCell *rule = rules->head;
 
 	for (int i = 0; i < spec->n_entries && rule != NULL; i++)
-		if (strcmp(spec->entries[i].key, "hba") == 0 && ctl_hba_find(spec->entries[i].value, rule->text) != 0)
+		if (strcmp(spec->entries[i].key, key) == 0 && ctl_hba_find(spec->entries[i].value, rule->text) != 0)
 			rule = rule->next;
 	if (rule == NULL)
 		return true;
-	pg_log_error("the cluster file lacks this rule of the server, or has it in another order:\n+%s", ctl_conf_entry("hba", rule->text));
+	pg_log_error("the cluster file lacks this rule of the server, or has it in another order:\n+%s", ctl_conf_entry(key, rule->text));
 	pg_log_error_hint(DESCRIBE_HINT);
 	return false;
 }
 
-/* Checks that the server would archive as before, and that no backup would expire earlier. */
+/* Checks that the server would keep archiving, and that no backup would expire earlier. */
 static bool
-check_backups(const CtlApply *apply, PGconn *connection, const CtlSurvey *survey)
+check_backups(const CtlApply *apply, const CtlSurvey *survey)
 {
 	const CtlSpec *spec = apply->bundle.spec;
 	const CtlSettings *present = &survey->backup_options;
@@ -160,22 +165,11 @@ check_backups(const CtlApply *apply, PGconn *connection, const CtlSurvey *survey
 	}
 	if (survey->has_other_archive)
 	{
-		pg_log_error("the backups of the cluster file would replace the server's own archiving");
-		pg_log_error_hint("Keep it with \"backup = none\".  " DESCRIBE_HINT);
-		return false;
+		pg_log_warning("the server's own archiving ends with the restart, and pgBackRest takes over");
+		pg_log_warning_hint("Keep the old archive for as long as you need its backups.  Whatever reads from it gets no later WAL.");
 	}
 	if (survey->stanza == NULL)
-	{
-		const char *lines = ctl_ask(connection, "SELECT string_agg(format('%s:%s', sourcefile, sourceline), ', ') FROM pg_file_settings"
-									" WHERE lower(name) ~ '^archive_(mode|command|library)$'", NULL);
-
 		passed = !ctl_would_hide_backup_options();
-		if (lines[0] != '\0')
-		{
-			passed = ctl_fail("the server does not archive, and its settings for that could override those of the backups");
-			pg_log_error_hint("Remove these lines: %s", lines);
-		}
-	}
 	else if (strcmp(survey->stanza, ctl_spec_get(spec, "backup.stanza")) != 0)
 	{
 		passed = ctl_fail("the server archives to another stanza than that of the cluster file");

@@ -31,15 +31,23 @@
 	"systemctl stop " CTL_DEBIAN_UNIT "; pg_ctlcluster --skip-systemctl-redirect " PG_MAJORVERSION " main stop;" \
 	" systemctl start --no-block " CTL_MEMBER_UNIT
 
-/* The second column says whether the session may belong to the pool of a proxy. */
+/*
+ * The clients, and the slots that have none at the moment.  The second column says whether the session may
+ * belong to the pool of a proxy.
+ */
 #define DIRECT_CLIENTS \
-	"SELECT format('%s@%s from %s', usename, datname, coalesce(host(client_addr), 'this machine'))" \
-	" || CASE WHEN application_name <> '' THEN format(' (%s)', application_name) ELSE '' END," \
-	" ssl AND EXISTS (SELECT FROM pg_stat_activity p WHERE p.usename = 'pgraft_proxy' AND p.client_addr = a.client_addr)" \
-	" FROM pg_stat_activity a JOIN pg_stat_ssl USING (pid)" \
-	" WHERE backend_type = 'client backend' AND usename !~ '^pgraft_' AND application_name !~* '^(pgraftctl|pgbackrest)'" \
-	" GROUP BY 1, 2 ORDER BY 2, 1"
+	"SELECT format('%s%s from %s', usename, '@' || datname, coalesce(host(client_addr), 'this machine'))" \
+	" || CASE WHEN application_name <> '' THEN format(' (%s)', application_name) ELSE '' END" \
+	" || CASE WHEN backend_type = 'walsender' THEN concat(', which streams', ' from slot ' || slot_name) ELSE '' END," \
+	" ssl AND backend_type <> 'walsender' AND" \
+	" EXISTS (SELECT FROM pg_stat_activity p WHERE p.usename = 'pgraft_proxy' AND p.client_addr = a.client_addr)" \
+	" FROM pg_stat_activity a JOIN pg_stat_ssl USING (pid) LEFT JOIN pg_replication_slots ON active_pid = pid" \
+	" WHERE backend_type IN ('client backend', 'walsender') AND usename !~ '^pgraft_'" \
+	" AND application_name !~* '^(pgraftctl|pgbackrest)'" \
+	" UNION SELECT format('the consumer of slot %s, which is not connected now', slot_name), false" \
+	" FROM pg_replication_slots WHERE NOT active AND slot_name !~ '^pgraft_' ORDER BY 2, 1"
 
+static bool begin_adoption(const CtlApply *apply);
 static bool prepare_server(const CtlApply *apply);
 static bool prepare_restart(const CtlApply *apply);
 static bool restart_under_supervisor(const CtlApply *apply);
@@ -74,8 +82,9 @@ ctl_adopt_database(const CtlApply *apply)
 	const char *item = psprintf("member %s", apply->bundle.self->name);
 	bool		is_dry_run = apply->options->check;
 
-	if ((!is_dry_run && !ctl_as_postgres(ctl_begin_adoption, apply)) ||
-		!ctl_write_component(apply, CTL_CREDENTIALS) || !ctl_write_component(apply, CTL_MEMBER))
+	if ((!is_dry_run && !ctl_as_postgres(begin_adoption, apply)) ||
+		!ctl_write_component(apply, CTL_CREDENTIALS) || !ctl_write_component(apply, CTL_MEMBER) ||
+		!ctl_apply_maps(apply))
 		return CTL_ADOPTION_FAILED;
 	if (!is_dry_run)
 	{
@@ -100,16 +109,31 @@ ctl_adopt_database(const CtlApply *apply)
 	return CTL_ADOPTION_WORKS;
 }
 
+/* Begins the record, unless there is one. */
+static bool
+begin_adoption(const CtlApply *apply)
+{
+	PGconn	   *connection;
+
+	if (apply->facts->adoption != CTL_NO_ADOPTION)
+		return true;
+	connection = ctl_connect_to_postgres(apply->facts->data_directory);
+	return connection != NULL && ctl_begin_adoption(apply, ctl_file_settings(connection));
+}
+
 /* Runs "adopt" up to its restart. */
 static bool
 prepare_server(const CtlApply *apply)
 {
 	CtlOptions	options;
 
+	if (!ctl_has_includes(apply->facts->data_directory) && !ctl_give_precedence(apply))
+		return false;
 	if (ctl_parse(&ctl_cmd_adopt, ctl_adopt_command(apply, CTL_MEMBER_CERTIFICATES, "--yes") + 2, &options) == NULL ||
 		freopen("/dev/null", "w", stdout) == NULL)
 		return false;
 	options.no_start = true;
+	options.limits = ctl_adopted_limits(apply->bundle.spec);
 	return ctl_cmd_adopt.run(&options) == CTL_OK;
 }
 

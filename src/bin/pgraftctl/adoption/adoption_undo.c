@@ -31,6 +31,7 @@ static bool check_primary(const CtlApply *apply, PGconn *primary);
 static bool is_this_member(const CtlApply *apply, PGconn *connection);
 static bool leave_cluster(const CtlApply *apply);
 static bool remove_services(const CtlApply *apply);
+static bool preview_files(const CtlApply *apply);
 static bool remove_own_files(const CtlApply *apply);
 static bool begin_undo(const CtlApply *apply);
 static bool was_member(const CtlApply *apply);
@@ -38,10 +39,23 @@ static bool restore_configuration(const CtlApply *apply);
 static bool restore_catalogs(const CtlApply *apply);
 
 bool
+ctl_confirm_undo(const CtlApply *apply)
+{
+	if (apply->facts->adoption != CTL_ADOPTION_BEGUN && apply->facts->adoption != CTL_ADOPTION_DONE)
+		return true;
+	return ctl_as_postgres(ctl_list_undo_losses, apply) &&
+		(apply->options->check ||
+		 ctl_confirm(apply->options, "This restarts the server with its configuration from before the adoption.  Continue?"));
+}
+
+bool
 ctl_undo_adoption(const CtlApply *apply)
 {
 	if (apply->facts->adoption == CTL_NO_ADOPTION)
 		return undo_other_member(apply);
+	if (apply->options->check)
+		return preview_files(apply) &&
+			ctl_report_item(CTL_ITEM_CHANGED, "the server", "it restarts as an ordinary one, with all of its data");
 	if ((apply->facts->adoption < CTL_ADOPTION_UNDOING && !ctl_as_postgres(begin_undo, apply)) ||
 		!ctl_as_postgres(ctl_release_repository, apply) || !remove_services(apply))
 		return false;
@@ -65,9 +79,13 @@ undo_other_member(const CtlApply *apply)
 	if (access(CTL_APPLIED_MANIFEST, F_OK) != 0)
 		return ctl_report_item(CTL_ITEM_UNCHANGED, "this machine", "there is nothing to undo");
 
+	if (!ctl_as_postgres(check_other_member, apply) || !ctl_as_postgres(ctl_list_undo_losses, apply))
+		return false;
+	if (apply->options->check)
+		return preview_files(apply);
+
 	/* the supervisor may complete its join at any time before it stops */
-	return ctl_as_postgres(check_other_member, apply) &&
-		ctl_confirm(apply->options, "This removes this machine's member, and deletes its copy of the data.  Continue?") &&
+	return ctl_confirm(apply->options, "This removes this machine's member, and deletes its copy of the data.  Continue?") &&
 		remove_services(apply) && ctl_as_postgres(leave_cluster, apply) &&
 		ctl_disable_unit(apply, CTL_MEMBER_UNIT) && ctl_as_postgres(leave_cluster, apply) &&
 		(apply->facts->database == CTL_DATABASE_UNUSED || ctl_as_postgres(ctl_delete_member, apply)) &&
@@ -115,7 +133,16 @@ remove_services(const CtlApply *apply)
 	for (CtlComponent component = CTL_REPOSITORY_CHECKS; component > CTL_MEMBER; component--)
 		if (!ctl_remove_component(apply, component))
 			return false;
-	return access(CTL_PROXY_MEMBERS, F_OK) != 0 || ctl_remove_file(CTL_PROXY_MEMBERS);
+	return apply->options->check || access(CTL_PROXY_MEMBERS, F_OK) != 0 ||
+		ctl_remove_file(CTL_PROXY_MEMBERS);
+}
+
+/* Reports the services and files that the undo would remove. */
+static bool
+preview_files(const CtlApply *apply)
+{
+	return remove_services(apply) && ctl_remove_component(apply, CTL_MEMBER) &&
+		ctl_report_item(CTL_ITEM_CHANGED, CTL_APPLY_DIRECTORY, "removed");
 }
 
 static bool

@@ -22,11 +22,14 @@
 #include "server/server.h"
 
 static int	run_describe(CtlOptions *options);
+static bool check_draft(void);
 static const char *own_name(void);
 static const char *own_address(void);
 static void print_backups(const CtlSurvey *survey);
-static void print_keys(const CtlSettings *keys, const char *prefix);
+static void print_keys(const CtlSettings *keys, const char *prefix, bool of_archiving);
 static void print_key(const char *key, const char *value);
+
+static PQExpBuffer draft;
 
 const CtlCommand ctl_cmd_describe = {
 	.name = "describe",
@@ -62,20 +65,38 @@ run_describe(CtlOptions *options)
 	name = ctl_read_spec_value(CTL_SPEC_NAME, ctl_ask(connection, "SELECT datname FROM pg_database WHERE NOT datistemplate"
 													  " ORDER BY datname = 'postgres', pg_database_size(oid) DESC LIMIT 1", NULL));
 	PQfinish(connection);
-	printf("# Add the other machines as NAME=ADDRESS, and a free address for the applications.\n");
+	draft = createPQExpBuffer();
+	appendPQExpBufferStr(draft, "# Add the other machines as NAME=ADDRESS, and a free address for the applications.\n");
 	print_key("cluster", name != NULL ? name : "main");
 	print_key("members", psprintf("%s=%s", own_name(), own_address()));
-	printf("# proxy.address = '10.0.0.100/24'\nproxy.pool_mode = session\n\n");
+	appendPQExpBufferStr(draft, "# proxy.address = '10.0.0.100/24'\nproxy.pool_mode = session\n\n");
 	print_backups(&survey);
-	printf("\n# The rest describes the server.  \"apply --adopt\" checks that it is complete.\n");
-	print_keys(&survey.keys, "locale");
-	print_keys(&survey.keys, "data_checksums");
-	print_keys(&survey.keys, "requires.");
-	print_keys(&survey.keys, "settings.");
-	printf("\n# The first rule that matches counts.  A login through a proxy comes from the address of a member.\n");
+	appendPQExpBufferStr(draft, "\n# The rest describes the server.  \"apply --adopt\" checks that it is complete.\n");
+	print_keys(&survey.keys, "locale", false);
+	print_keys(&survey.keys, "data_checksums", false);
+	print_keys(&survey.keys, "requires.", false);
+	print_keys(&survey.keys, "settings.", false);
+	appendPQExpBufferStr(draft, "\n# The first rule that matches counts.  A login through a proxy comes from the address of a member.\n");
 	for (const CtlListCell *rule = survey.rules.head; rule != NULL; rule = rule->next)
 		print_key("hba", rule->text);
-	return survey.n_obstacles == 0 ? CTL_OK : CTL_FAILED;
+	for (const CtlListCell *map = survey.maps.head; map != NULL; map = map->next)
+		print_key("ident", map->text);
+	ctl_progress("%s", draft->data);
+	return check_draft() && survey.n_obstacles == 0 ? CTL_OK : CTL_FAILED;
+}
+
+/* Reports what "bundle" would refuse in the draft, apart from the members, which the user adds. */
+static bool
+check_draft(void)
+{
+	CtlSpec    *spec = ctl_parse_spec(draft->data);
+	int			n = 0;
+
+	for (int i = 0; i < spec->n_mistakes; i++)
+		if (spec->mistakes[i].line != ctl_line_of_setting(draft->data, "members"))
+			spec->mistakes[n++] = spec->mistakes[i];
+	spec->n_mistakes = n;
+	return ctl_check_spec(spec, "the draft", true);
 }
 
 static const char *
@@ -114,19 +135,22 @@ print_backups(const CtlSurvey *survey)
 
 	if (survey->stanza == NULL)
 	{
-		printf(survey->has_other_archive ? "# The server keeps its own archive_command, which must work on all members.\n" :
-			   "# For backups, replace this line by \"backup.path\" or \"backup.s3.bucket\".\n");
-		printf("backup = none\n");
+		appendPQExpBufferStr(draft, survey->has_other_archive ?
+							 "# All members keep the server's own archiving.  To move to pgBackRest instead, replace\n"
+							 "# the lines of this paragraph by \"backup.path\" or \"backup.s3.bucket\".\n" :
+							 "# For backups, replace this line by \"backup.path\" or \"backup.s3.bucket\".\n");
+		appendPQExpBufferStr(draft, "backup = none\n");
+		print_keys(&survey->keys, "", true);
 		return;
 	}
-	printf("# All members must reach this repository.\n");
+	appendPQExpBufferStr(draft, "# All members must reach this repository.\n");
 	print_key("backup.stanza", survey->stanza);
 	for (int i = 0; i < options->n; i++)
 	{
 		const char *name = options->names[i];
 
 		if (ctl_is_secret_option(name))
-			printf("# Put \"%s=...\" into \"backup.secrets\" in the secrets directory.\n", name);
+			appendPQExpBuffer(draft, "# Put \"%s=...\" into \"backup.secrets\" in the secrets directory.\n", name);
 		else
 			print_key(strcmp(name, "repo1-path") == 0 ? "backup.path" :
 					  strcmp(name, "repo1-retention-full") == 0 ? "backup.retention" :
@@ -135,15 +159,16 @@ print_backups(const CtlSurvey *survey)
 }
 
 static void
-print_keys(const CtlSettings *keys, const char *prefix)
+print_keys(const CtlSettings *keys, const char *prefix, bool of_archiving)
 {
 	for (int i = 0; i < keys->n; i++)
-		if (strncmp(keys->names[i], prefix, strlen(prefix)) == 0)
+		if (strncmp(keys->names[i], prefix, strlen(prefix)) == 0 &&
+			ctl_is_archiving_key(keys->names[i]) == of_archiving)
 			print_key(keys->names[i], keys->values[i]);
 }
 
 static void
 print_key(const char *key, const char *value)
 {
-	fputs(ctl_conf_entry(key, value), stdout);
+	appendPQExpBufferStr(draft, ctl_conf_entry(key, value));
 }

@@ -34,8 +34,15 @@ typedef struct Requirement
 } Requirement;
 
 static bool applies(const CtlApply *apply);
+static void check_item(const CtlSpec *spec, const Requirement *one, const char *item, CtlList *missing);
+static CtlSettings machine_settings(const CtlBundle *bundle);
+static const char *value_of(const CtlBundle *bundle, const char *key);
+static bool has_program(const char *path);
+static const char *log_directory(const CtlBundle *bundle);
+static const char *wanted_directories(const CtlBundle *bundle);
 static bool has_extension(const char *name);
 static bool has_library(const char *name);
+static bool has_plugin(const char *name);
 static bool has_locale(const char *name);
 static bool has_directory(const char *path);
 static bool is_creatable(const char *path);
@@ -44,34 +51,105 @@ static bool has_file(const char *path);
 static bool check_space(const CtlApply *apply);
 
 #define INSTALL "Install the package that the primary's machine has for it."
+#define GENERATE "To add it, run: sudo dpkg-reconfigure locales"
+#define COPY "Copy it from the primary's machine, with its owner and mode."
 
 static const Requirement requirements[] = {
 	{"requires.extensions", "extension", has_extension, INSTALL},
 	{"settings.shared_preload_libraries", "library", has_library, INSTALL},
 	{"settings.session_preload_libraries", "library", has_library, INSTALL},
-	{"requires.locales", "locale", has_locale, "To add it, run: sudo dpkg-reconfigure locales"},
+	{"settings.local_preload_libraries", "library", has_plugin, INSTALL},
+	{"settings.archive_library", "library", has_library, INSTALL},
+	{"settings.oauth_validator_libraries", "library", has_library, INSTALL},
+	{"requires.locales", "locale", has_locale, GENERATE},
+	{"settings.lc_messages", "locale", has_locale, GENERATE},
+	{"settings.lc_monetary", "locale", has_locale, GENERATE},
+	{"settings.lc_numeric", "locale", has_locale, GENERATE},
+	{"settings.lc_time", "locale", has_locale, GENERATE},
 	{"requires.directories", "directory", has_directory, NULL},
-	{"requires.files", "file", has_file, "Copy it from the primary's machine, with its owner and mode."}
+	{"requires.files", "file", has_file, COPY},
+	{"requires.archiving", "file or directory", has_file,
+		"The archive_command uses it.  Copy a program from the primary's machine.  An archive must be on storage that all members share."
+	}
 };
 
 bool
 ctl_check_requirements(const CtlApply *apply)
 {
-	bool		passed = true;
+	static const Requirement program = {"", "program", has_program, COPY};
+	static const Requirement logs = {"", "directory", has_directory, NULL};
+	const CtlSpec *spec = apply->bundle.spec;
+	CtlSettings settings = machine_settings(&apply->bundle);
+	CtlList		missing = {0};
 
 	if (!applies(apply))
 		return true;
+	for (int i = 0; i < settings.n; i++)
+		if (ctl_is_command_setting(settings.names[i]))
+			check_item(spec, &program, ctl_program_of_command(settings.values[i]), &missing);
+	check_item(spec, &logs, log_directory(&apply->bundle), &missing);
 	for (const Requirement *one = requirements; one < requirements + lengthof(requirements); one++)
-		for (char **item = ctl_split_list(ctl_spec_get(apply->bundle.spec, one->key)); *item != NULL; item++)
-		{
-			/* only an adopted cluster's file promises to be complete */
-			if (one->is_met(*item) || (one->is_met == has_library && ctl_spec_section(apply->bundle.spec, "requires.").n == 0))
-				continue;
-			passed = ctl_fail("this machine lacks the %s \"%s\"", one->what, *item);
-			pg_log_error_hint("%s", one->hint != NULL ? one->hint :
-							  psprintf("Mount its disk, if it has one, and run: sudo install -d -o postgres -g postgres -m 700 %s", ctl_shell_word(*item)));
-		}
-	return check_space(apply) && passed;
+		for (char **item = ctl_split_list(value_of(&apply->bundle, one->key)); *item != NULL; item++)
+			check_item(spec, one, *item, &missing);
+	return check_space(apply) && missing.head == NULL;
+}
+
+/* Reports an item that this machine lacks, unless it is NULL or in the list, and adds it there. */
+static void
+check_item(const CtlSpec *spec, const Requirement *one, const char *item, CtlList *missing)
+{
+	if (item == NULL || ctl_list_has_text(missing, item) || one->is_met(item) ||
+		(ctl_is_archiving_key(one->key) && ctl_spec_has_backups(spec)))
+		return;
+
+	/* only an adopted cluster's file promises to be complete */
+	if (strcmp(one->what, "library") == 0 && ctl_spec_section(spec, "requires.").n == 0)
+		return;
+	ctl_list_add_text(missing, item);
+	pg_log_error("this machine lacks the %s \"%s\"", one->what, item);
+	pg_log_error_hint("%s", one->hint != NULL ? one->hint :
+					  psprintf("Mount its disk, if it has one, and run: sudo install -d -o postgres -g postgres -m 700 %s", ctl_shell_word(item)));
+}
+
+/* Returns the shared settings with this member's own in their place. */
+static CtlSettings
+machine_settings(const CtlBundle *bundle)
+{
+	CtlSettings settings = ctl_spec_section(bundle->spec, "settings.");
+	CtlSettings own = ctl_own_settings(bundle);
+
+	for (int i = 0; i < own.n; i++)
+		ctl_put_setting(&settings, own.names[i], own.values[i]);
+	return settings;
+}
+
+/* Returns the value that a key has for this machine, or NULL. */
+static const char *
+value_of(const CtlBundle *bundle, const char *key)
+{
+	CtlSettings settings = machine_settings(bundle);
+	int			i = strncmp(key, "settings.", strlen("settings.")) == 0 ? ctl_find_setting(&settings, key + strlen("settings.")) : -1;
+
+	return i >= 0 ? settings.values[i] : ctl_spec_get(bundle->spec, key);
+}
+
+/* Returns the directory of the logging collector if it is outside the data, or else NULL. */
+static const char *
+log_directory(const CtlBundle *bundle)
+{
+	const char *path = value_of(bundle, "settings.log_directory");
+
+	return path != NULL && is_absolute_path(path) && strchr(path, ',') == NULL ? path : NULL;
+}
+
+/* Returns the list of the directories that "apply" creates. */
+static const char *
+wanted_directories(const CtlBundle *bundle)
+{
+	const char *listed = value_of(bundle, "requires.directories");
+	const char *logs = log_directory(bundle);
+
+	return logs == NULL || ctl_has_item(listed, logs) ? listed : psprintf("%s,%s", listed != NULL ? listed : "", logs);
 }
 
 bool
@@ -79,7 +157,7 @@ ctl_apply_directories(const CtlApply *apply)
 {
 	if (!applies(apply))
 		return true;
-	for (char **path = ctl_split_list(ctl_spec_get(apply->bundle.spec, "requires.directories")); *path != NULL; path++)
+	for (char **path = ctl_split_list(wanted_directories(&apply->bundle)); *path != NULL; path++)
 	{
 		canonicalize_path(*path);
 		if (is_creatable(*path) &&
@@ -116,6 +194,18 @@ has_library(const char *name)
 }
 
 static bool
+has_plugin(const char *name)
+{
+	return has_library(strchr(name, '/') == NULL ? psprintf("plugins/%s", name) : name);
+}
+
+static bool
+has_program(const char *path)
+{
+	return access(path, X_OK) == 0;
+}
+
+static bool
 has_locale(const char *name)
 {
 	locale_t	locale = newlocale(LC_ALL_MASK, name, NULL);
@@ -128,7 +218,10 @@ has_locale(const char *name)
 static bool
 has_directory(const char *path)
 {
-	return access(psprintf("%s/.", path), W_OK) == 0 || is_creatable(path);
+	char	   *plain = pg_strdup(path);
+
+	canonicalize_path(plain);
+	return access(psprintf("%s/.", plain), W_OK) == 0 || is_creatable(plain);
 }
 
 /*

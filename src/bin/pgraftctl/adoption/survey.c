@@ -16,6 +16,8 @@
  */
 #include "pgraftctl.h"
 
+#include <unistd.h>
+
 #include "pgraft/cluster_settings.h"
 #include "pgraft/hba_text.h"
 
@@ -23,9 +25,24 @@
 #include "cluster/cluster.h"
 #include "provision/provision.h"
 
-#define FILE_SETTINGS \
-	"SELECT DISTINCT ON (1) lower(f.name), f.setting, s.name IS NOT NULL FROM pg_file_settings f" \
-	" LEFT JOIN pg_settings s ON lower(s.name) = lower(f.name) ORDER BY 1, seqno DESC"
+/* A new Debian cluster has lines for these, so the default of a server without one must be shared, too. */
+#define OF_NEW_CLUSTERS \
+	"^(max_connections|shared_buffers|dynamic_shared_memory_type|m(ax|in)_wal_size|log_line_prefix|(log_)?timezone" \
+	"|datestyle|lc_(messages|monetary|numeric|time)|default_text_search_config|autovacuum_worker_slots)$"
+
+/* The name, the value, whether the server defines it, and its line */
+#define SETTINGS \
+	"SELECT coalesce(f.name, lower(s.name)), coalesce(f.setting, CASE s.source WHEN 'default' THEN current_setting(s.name)" \
+	" ELSE s.boot_val END), s.name IS NOT NULL, format('line %s of \"%s\"', f.sourceline, f.sourcefile)" \
+	" FROM " CTL_FILE_SETTINGS " f FULL JOIN pg_settings s ON lower(s.name) = f.name" \
+	" WHERE f.name IS NOT NULL OR s.name ~* '" OF_NEW_CLUSTERS "' ORDER BY 1"
+
+/* What pgraft gives a limit by default, and how many slots the members may add to the user's */
+#define USUAL_LIMIT 16
+#define MEMBERS_SLOTS 8
+
+/* Where the shell of a member's service finds programs */
+#define SERVICE_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin"
 
 /* Both return a key and one item of its list. */
 #define OF_SERVER \
@@ -40,7 +57,10 @@
 
 static void survey_settings(CtlSurvey *survey, PGconn *connection);
 static bool is_shared(const CtlSurvey *survey, const char *name, const char *value);
+static void survey_paths(CtlSurvey *survey, const char *name, const char *value);
+static void survey_limits(CtlSurvey *survey, PGconn *connection);
 static void survey_rules(CtlSurvey *survey, PGconn *connection);
+static void survey_maps(CtlSurvey *survey, PGconn *connection);
 static void survey_databases(CtlSurvey *survey, PGconn *connection);
 static void add_items(CtlSurvey *survey, PGconn *connection, const char *sql);
 static void add_item(CtlSurvey *survey, const char *key, const char *item);
@@ -57,7 +77,9 @@ ctl_survey_server(PGconn *connection)
 		ctl_survey_backups(&survey, ctl_ask(connection, "SELECT string_agg(setting, '' ORDER BY name) FROM pg_settings"
 											" WHERE name IN ('archive_command', 'archive_library')", NULL));
 	survey_settings(&survey, connection);
+	survey_limits(&survey, connection);
 	survey_rules(&survey, connection);
+	survey_maps(&survey, connection);
 	add_items(&survey, connection, OF_SERVER);
 	survey_databases(&survey, connection);
 	ctl_put_setting(&survey.keys, "requires.gigabytes",
@@ -74,15 +96,15 @@ ctl_survey_server(PGconn *connection)
 			"these subscriptions will connect from whichever member is the primary", "Let their publishers admit all members.");
 	warn_of(connection, "SELECT name FROM pg_settings WHERE pending_restart UNION SELECT name FROM pg_file_settings WHERE error IS NOT NULL",
 			"these settings have changes that take effect with the restart", "Check that you want them.");
-	warn_of(connection, "SELECT DISTINCT map_name FROM pg_ident_file_mappings",
-			"members do not share these maps of \"pg_ident.conf\"", "Copy that file to the other machines.");
+	warn_of(connection, "SELECT name FROM pg_settings WHERE name ~ '^ssl_(ca_file|crl_|dh_params_file)' AND setting <> ''",
+			"the files of these settings stay this machine's own", "To use them on another machine, copy them, and name them in its \"pgraft.conf\" after it has joined.");
 	return survey;
 }
 
 static void
 survey_settings(CtlSurvey *survey, PGconn *connection)
 {
-	PGresult   *rows = ctl_query(connection, FILE_SETTINGS, 0, NULL, CTL_OR_EXIT);
+	PGresult   *rows = ctl_query(connection, SETTINGS, 0, NULL, CTL_OR_EXIT);
 
 	for (int i = 0; i < PQntuples(rows); i++)
 	{
@@ -91,18 +113,29 @@ survey_settings(CtlSurvey *survey, PGconn *connection)
 
 		if (!is_shared(survey, name, value))
 			continue;
+		if (strcmp(name, "allow_alter_system") == 0)
+		{
+			if (ctl_ask(connection, "SELECT $1::boolean", value)[0] == 't')
+				continue;
+			pg_log_error("\"allow_alter_system\" is off, which also forbids the shared settings of a cluster");
+			pg_log_error_hint("Remove %s, and reload the server.", PQgetvalue(rows, i, 3));
+			survey->n_obstacles++;
+			continue;
+		}
+
+		survey_paths(survey, name, value);
+
+		/* without a dot, it is a hidden one that takes only its default */
 		if (PQgetvalue(rows, i, 2)[0] != 't')
 		{
+			if (strchr(name, '.') == NULL)
+				continue;
 			pg_log_warning("\"%s\" cannot become a shared setting, because no preloaded library defines it", name);
 			pg_log_warning_hint("On the other machines, put it into a file in \"" CTL_DEBIAN_CONFIGURATION "/conf.d\".");
 			continue;
 		}
 		if (strcmp(name, "shared_preload_libraries") == 0)
 			value = ctl_with_pgraft(value);
-		else if (is_absolute_path(value) && ctl_exists(value, ".") && strstr(name, "_command") == NULL)
-			add_item(survey, "requires.directories", value);
-		else if (is_absolute_path(value) && strlen(name) > strlen("file") && strcmp(name + strlen(name) - strlen("file"), "file") == 0)
-			add_item(survey, "requires.files", value);
 		ctl_put_setting(&survey->keys, psprintf("settings.%s", name), value);
 	}
 	PQclear(rows);
@@ -112,14 +145,57 @@ survey_settings(CtlSurvey *survey, PGconn *connection)
 static bool
 is_shared(const CtlSurvey *survey, const char *name, const char *value)
 {
-	static const char *const archiving[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
 	PgraftSettingOwner owner = pgraft_setting_owner(name, NULL);
-	CtlConfLine line = {.name = name, .name_length = (int) strlen(name)};
 
 	return owner != PGRAFT_SETTING_PGRAFT && owner != PGRAFT_SETTING_MEMBER &&
 		ctl_conf_inherit(ctl_conf_entry(name, value), CTL_FROM_MEMBER, false)[0] != '\0' &&
-		(survey->has_other_archive || !ctl_conf_is_any(&line, archiving)) &&
-		!ctl_adoption_raises(name, value);
+		(survey->has_other_archive || !ctl_is_archiving_setting(name)) && strcmp(name, "wal_log_hints") != 0 &&
+		!(strcmp(name, "wal_level") == 0 && pg_strcasecmp(value, "minimal") == 0);
+}
+
+/* Adds what a setting uses to the requirements.  "apply" must not create the directory of an archive. */
+static void
+survey_paths(CtlSurvey *survey, const char *name, const char *value)
+{
+	CtlList		paths = ctl_paths_of_setting(name, value, SERVICE_PATH);
+
+	for (const CtlListCell *path = paths.head; path != NULL; path = path->next)
+	{
+		if (strchr(path->text, ',') != NULL)
+			pg_log_warning("the other machines need \"%s\", which a list in the cluster file cannot name", path->text);
+		else if (ctl_is_archiving_setting(name) || strcmp(name, "basic_archive.archive_directory") == 0)
+			add_item(survey, "requires.archiving", path->text);
+		else if (strstr(name, "_path") == NULL && access(psprintf("%s/.", path->text), W_OK) == 0)
+			add_item(survey, "requires.directories", path->text);
+		else
+			add_item(survey, "requires.files", path->text);
+	}
+}
+
+/*
+ * Gives the limits that a member needs a key, because their defaults differ between an adopted server and a
+ * new member.  They get room for pgraft's own use, unless that would stop a standby that is there.
+ */
+static void
+survey_limits(CtlSurvey *survey, PGconn *connection)
+{
+	bool		has_standbys = ctl_ask(connection, "SELECT " CTL_HAS_STANDBYS, NULL)[0] == 't';
+	int			slots = ctl_number_of(ctl_ask(connection, "SELECT count(*) FROM pg_replication_slots", NULL));
+
+	for (const CtlMemberLimit *limit = ctl_member_limits; limit->name != NULL; limit++)
+	{
+		const char *key = psprintf("settings.%s", limit->name);
+		int			i = ctl_find_setting(&survey->keys, key);
+		long		value = strtol(i >= 0 ? survey->keys.values[i] : ctl_ask(connection, "SELECT current_setting($1)", limit->name), NULL, 0);
+
+		value = Max(value, limit->least);
+		if (!has_standbys || !limit->binds_standbys)
+		{
+			ctl_put_setting(&survey->least, key, psprintf("%ld", value));
+			value = Max(value, limit->binds_standbys ? USUAL_LIMIT : Max(USUAL_LIMIT, slots + MEMBERS_SLOTS));
+		}
+		ctl_put_setting(&survey->keys, key, psprintf("%ld", value));
+	}
 }
 
 static void
@@ -145,6 +221,27 @@ survey_rules(CtlSurvey *survey, PGconn *connection)
 		pg_log_error("line %d of \"%s\" reads another file, which the other members would lack", line.number, path);
 		pg_log_error_hint("Replace the reference by the contents of that file.");
 		survey->n_obstacles++;
+	}
+}
+
+static void
+survey_maps(CtlSurvey *survey, PGconn *connection)
+{
+	const char *path = ctl_ask(connection, "SHOW ident_file", NULL);
+	const char *text = ctl_ask(connection, "SELECT pg_read_file($1, 0, 1000000000, true)", path);
+	PgraftHbaLine line = {0};
+
+	while (pgraft_hba_next_line(text, &line))
+	{
+		const char *map = pgraft_hba_split(line.joined).text;
+
+		if (ctl_read_spec_value(CTL_SPEC_MAP, map) != NULL)
+			ctl_list_add_text(&survey->maps, map);
+		else if (map[0] != '\0')
+		{
+			pg_log_warning("line %d of \"%s\" reads another file, so the other members will lack its user maps", line.number, path);
+			pg_log_warning_hint("Replace the reference by the contents of that file.");
+		}
 	}
 }
 

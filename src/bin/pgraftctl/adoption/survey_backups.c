@@ -106,6 +106,14 @@ read_options(CtlSurvey *survey, const char *path)
 }
 
 bool
+ctl_is_archiving_key(const char *key)
+{
+	if (strncmp(key, "settings.", strlen("settings.")) != 0)
+		return strcmp(key, "requires.archiving") == 0;
+	return ctl_is_archiving_setting(key + strlen("settings."));
+}
+
+bool
 ctl_is_secret_option(const char *name)
 {
 	const char *ending = strrchr(name, '-');

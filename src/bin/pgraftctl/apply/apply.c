@@ -63,7 +63,7 @@ static const CtlOption adopt_option = {
 
 static const CtlOption undo_option = {
 	.name = "undo",
-	.text = "undo an adoption: first on the other machines, whose copies it deletes, and then on the adopted one",
+	.text = "undo an adoption: first on the other machines, whose copies it deletes, and then on the adopted one; with --check, list what would go",
 	.kind = CTL_VALUE_FLAG, .field = offsetof(CtlOptions, undo)
 };
 
@@ -171,8 +171,6 @@ run_apply(CtlOptions *options)
 	apply.adopts = adopt || options->undo;
 	if (apply.adopts && (apply.intent != CTL_MAY_JOIN || options->restart))
 		return ctl_wrong_usage("options --adopt and --undo cannot be used together with --create, --restore or --restart");
-	if (options->undo && options->check)
-		return ctl_wrong_usage("options --undo and --check cannot be used together");
 	options->timeout_seconds = timeout_seconds;
 	ctl_exit_unless(read_bundle(options->arguments[0], &apply.bundle) && ctl_check_platform());
 	isolate();
@@ -204,13 +202,10 @@ undo(CtlApply *apply)
 {
 	bool		succeeded = ctl_as_postgres(ctl_inspect_database, apply);
 
-	if (succeeded &&
-		(apply->facts->adoption == CTL_ADOPTION_BEGUN || apply->facts->adoption == CTL_ADOPTION_DONE))
-		succeeded = ctl_confirm(apply->options, "This restarts the server with its configuration from before the adoption.  Continue?");
 	if (succeeded)
 	{
 		ctl_plan_machine(apply);
-		succeeded = ctl_undo_adoption(apply);
+		succeeded = ctl_confirm_undo(apply) && ctl_undo_adoption(apply);
 	}
 	ctl_end_report(apply, succeeded);
 	return succeeded ? CTL_OK : CTL_FAILED;
@@ -343,7 +338,7 @@ set_up_member(const CtlApply *apply)
 		(void) ctl_report_change(true, psprintf("member %s", apply->bundle.self->name));
 	return (!is_new || ctl_as_postgres(ctl_apply_passfile, apply)) &&
 		ctl_as_postgres(ctl_apply_archiver_guard, apply) && ctl_include_own_settings(apply) &&
-		ctl_apply_component(apply, CTL_MEMBER);
+		ctl_apply_maps(apply) && ctl_apply_component(apply, CTL_MEMBER);
 }
 
 static bool
@@ -357,7 +352,7 @@ provide_database(const CtlApply *apply)
 		return false;
 	if (apply->facts->database == CTL_DATABASE_JOINING && !ctl_as_postgres(ctl_await_standby_sites, apply))
 		return false;
-	if (!ctl_apply_tuning(apply))
+	if (!ctl_apply_tuning(apply) || !ctl_as_postgres(ctl_follow_primary_rules, apply))
 		return false;
 	return apply->facts->database != CTL_DATABASE_FOUNDING || ctl_as_postgres(ctl_found_cluster, apply);
 }

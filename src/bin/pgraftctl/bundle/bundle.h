@@ -39,8 +39,12 @@ typedef enum CtlSpecType
 	CTL_SPEC_SCHEDULE_OR_NONE,
 	CTL_SPEC_POOL_MODE,
 	CTL_SPEC_RULE,
+	CTL_SPEC_MAP,
 	CTL_SPEC_NONE
 } CtlSpecType;
+
+/* Returns whether a key of this type can have several lines. */
+#define ctl_spec_repeats(type) ((type) == CTL_SPEC_RULE || (type) == CTL_SPEC_MAP)
 
 /* Returns a value in its standard form, or NULL if it is invalid. */
 extern const char *ctl_read_spec_value(CtlSpecType type, const char *text);
@@ -182,6 +186,9 @@ extern bool ctl_writes_to(const CtlApplication *application, const char *databas
 extern CtlSpec *ctl_parse_spec(const char *text);
 
 /* ---- spec_checks.c ---- */
+
+/* Returns whether the backups of a cluster file take the place of this setting. */
+extern bool ctl_is_archiving_setting(const char *name);
 
 /*
  * Lets PostgreSQL check the settings, and then prints all mistakes and warnings.  Returns true if there

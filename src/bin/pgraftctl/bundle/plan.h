@@ -131,6 +131,9 @@ extern bool ctl_is_restricted(const CtlApplication *application);
 
 /* ---- plan_cluster.c ---- */
 
+/* Returns a machine's pg_ident.conf with the file's user maps, in place of own lines that repeat them. */
+extern const char *ctl_plan_maps(const CtlSpec *spec, const char *text);
+
 /* Returns the superuser's lines for a password file. */
 extern char *ctl_plan_passfile(const CtlBundle *bundle);
 

@@ -25,6 +25,25 @@
 
 static const char *client_hosts(const CtlBundle *bundle);
 
+const char *
+ctl_plan_maps(const CtlSpec *spec, const char *text)
+{
+	PQExpBuffer maps = createPQExpBuffer();
+	int			number;
+
+	if (strstr(text, CTL_BLOCK_BEGIN) != NULL)
+		text = ctl_with_block(text, "");
+	for (int i = 0; i < spec->n_entries; i++)
+	{
+		if (strcmp(spec->entries[i].key, "ident") != 0)
+			continue;
+		appendPQExpBuffer(maps, "%s\n", spec->entries[i].value);
+		while ((number = ctl_hba_find(text, spec->entries[i].value)) != 0)
+			text = ctl_hba_remove(text, number);
+	}
+	return maps->len > 0 ? ctl_with_block(text, maps->data) : text;
+}
+
 char *
 ctl_plan_passfile(const CtlBundle *bundle)
 {

@@ -94,11 +94,11 @@ read_line(CtlSpec *spec, int number, const char *text)
 		ctl_add_mistake(spec, number, rest.error, psprintf("Write: %s = 'value'", entry.key));
 	else if ((entry.value = ctl_read_spec_value(key->type, ctl_conf_value(&rest))) == NULL)
 		ctl_add_mistake(spec, number, psprintf("invalid value for \"%s\"", entry.key), ctl_describe_spec_type(key->type));
-	if (key->type != CTL_SPEC_RULE && (earlier = ctl_spec_entry(spec, entry.key)) != NULL)
+	if (!ctl_spec_repeats(key->type) && (earlier = ctl_spec_entry(spec, entry.key)) != NULL)
 		ctl_add_mistake(spec, number, psprintf("\"%s\" is already set in line %d", entry.key, earlier->line), NULL);
 	spec->entries = pg_realloc(spec->entries, sizeof(CtlSpecEntry) * (spec->n_entries + 1));
 	spec->entries[spec->n_entries++] = entry;
-	spec->n_keys += key->type != CTL_SPEC_RULE;
+	spec->n_keys += !ctl_spec_repeats(key->type);
 }
 
 /* Adds a mistake if other keys leave this one without effect. */

@@ -21,6 +21,7 @@
 static void warn_of_standby_option(const CtlSpec *spec);
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
 static bool must_be_shared(const CtlSpec *spec, const CtlSpecEntry *entry, const CtlConfLine *line);
+static const char *explain_refusal(const char *name, const char *value);
 static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
 static const char *suggest_setting(const char *name);
@@ -67,17 +68,21 @@ static void
 check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 {
 	static const char *const own[] = {"ssl", "include*", NULL};
-	static const char *const archiving[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
 	static const char *const of_one_member[] = {"pgraft.primary_candidate", "pgraft.http_listen_addresses", "cluster_name", NULL};
+
+	/* a workstation need not have them, so each machine checks its own */
+	static const char *const locales[] = {"lc_messages", "lc_monetary", "lc_numeric", "lc_time", NULL};
 	const char *name = ctl_setting_of(entry);
 	const char *text = ctl_conf_entry(name, entry->value);
 	PgraftSettingOwner owner = pgraft_setting_owner(name, NULL);
 	CtlConfLine line = {0};
 
 	(void) ctl_conf_next(text, &line);
-	if (owner == PGRAFT_SETTING_PGRAFT || ctl_conf_is_any(&line, own) ||
-		(ctl_spec_has_backups(spec) && ctl_conf_is_any(&line, archiving)))
+	if (owner == PGRAFT_SETTING_PGRAFT || ctl_conf_is_any(&line, own))
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because pgraft manages it", name), NULL);
+	else if (ctl_spec_has_backups(spec) && ctl_is_archiving_setting(name))
+		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because pgraft manages it", name),
+						"Remove this line to archive with pgBackRest.  To archive in another way, write: backup = none");
 	else if (ctl_conf_is(&line, "pgraft.site"))
 		ctl_add_mistake(spec, entry->line, "\"pgraft.site\" cannot be set here", "List the members of each site, as in: sites.east.members = 'db1, db2'");
 	else if (owner == PGRAFT_SETTING_MEMBER && !ctl_conf_is_any(&line, of_one_member))
@@ -90,14 +95,35 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 						psprintf("Use \"settings.%s\".", name));
 	else if (ctl_conf_is(&line, "pgraft.*"))
 		check_pgraft_name(spec, entry->line, name);
-	else if (!is_refused("port", text))
+	else if (ctl_conf_is_any(&line, locales) || !is_refused("port", text))
 		return;
 	else if (is_refused(name, ""))
 		ctl_add_mistake(spec, entry->line, psprintf("PostgreSQL " PG_MAJORVERSION " has no setting \"%s\"", name),
 						suggest_setting(name));
 	else
-		ctl_add_mistake(spec, entry->line, psprintf("invalid value for \"%s\"", entry->key),
-						"PostgreSQL " PG_MAJORVERSION " refuses it.  Units are case-sensitive, as in 8GB, 64kB or 5min.");
+		ctl_add_mistake(spec, entry->line, psprintf("invalid value for \"%s\"", entry->key), explain_refusal(name, entry->value));
+}
+
+/* Returns a hint for a value that PostgreSQL refuses.  Its own message has the value, which may be secret. */
+static const char *
+explain_refusal(const char *name, const char *value)
+{
+	if (ctl_has_line("timezone\nlog_timezone\n", name))
+		return "This machine has no such time zone.  Use a name such as 'Europe/Berlin'.  Old ones such as 'US/Eastern' can need the package tzdata-legacy.";
+	if (strcmp(name, "timezone_abbreviations") == 0)
+		return "This machine has no such file in PostgreSQL's directory \"timezonesets\".";
+	if (isdigit((unsigned char) value[0]) && isalpha((unsigned char) value[strlen(value) - 1]))
+		return "PostgreSQL " PG_MAJORVERSION " refuses it.  Units are case-sensitive, as in 8GB, 64kB or 5min.";
+	return "PostgreSQL " PG_MAJORVERSION " refuses it on this machine.  Its view pg_settings has the valid values.";
+}
+
+bool
+ctl_is_archiving_setting(const char *name)
+{
+	static const char *const names[] = {"archive_mode", "archive_command", "archive_library", "restore_command", NULL};
+	CtlConfLine line = {.name = name, .name_length = (int) strlen(name)};
+
+	return ctl_conf_is_any(&line, names);
 }
 
 /*

@@ -121,10 +121,10 @@ collect_entries(const CtlSpec *spec, Trial *trial)
 static bool
 can_try(const CtlSpec *spec, const CtlSpecEntry *entry)
 {
-	/* these refer to files, libraries or database objects */
+	/* these refer to files, libraries, locales or database objects */
 	static const char *const of_members[] = {
 		"*_file", "*_libraries", "*.log_directory", "*.log_filename", "*.http_ssl", "*_tablespace*",
-		"*_access_method", "*_search_config"
+		"*_access_method", "*_search_config", "*settings.lc_*"
 	};
 	const char *name = ctl_setting_of(entry);
 

@@ -49,6 +49,7 @@ static const char *const descriptions[] = {
 	[CTL_SPEC_SCHEDULE_OR_NONE] = "Use a time such as 'Sun 06:00', or \"none\".",
 	[CTL_SPEC_POOL_MODE] = "Use \"transaction\" or \"session\".",
 	[CTL_SPEC_RULE] = "Use one line of pg_hba.conf, such as 'hostssl shop report 10.0.0.0/8 scram-sha-256'.",
+	[CTL_SPEC_MAP] = "Use one line of pg_ident.conf that reads no other file, such as 'admins root postgres'.",
 	[CTL_SPEC_NONE] = "The only value is \"none\".  For backups, set \"backup.path\" or \"backup.s3.bucket\" instead."
 };
 
@@ -123,6 +124,8 @@ is_valid(CtlSpecType type, const char *text)
 			return matches(text, "transaction|session");
 		case CTL_SPEC_RULE:
 			return matches(text, "(local|host[a-z]*)([ \t]+[^ \t]+){3,}") && text[strlen(text) - 1] != '\\';
+		case CTL_SPEC_MAP:
+			return matches(text, "[^ \t#@][^ \t]*([ \t]+[^ \t#@][^ \t]*){2,}") && text[strlen(text) - 1] != '\\';
 		case CTL_SPEC_NONE:
 			return matches(text, "none");
 	}

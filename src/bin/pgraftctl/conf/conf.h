@@ -227,8 +227,14 @@ extern char *ctl_hba_without_shared_rules(const char *text);
 /* Removes the members' rules again, and makes the shared rules the server's own. */
 extern char *ctl_hba_without_cluster(const char *text);
 
-/* Removes the member's own rules for other machines that repeat an earlier shared rule. */
+/*
+ * Removes the member's own rules that repeat a shared one, except those of a new Debian cluster, which the
+ * other machines have too.  It always leaves the first of these, for the superuser's socket.
+ */
 extern char *ctl_hba_without_duplicates(const char *text);
+
+/* Removes the other rules of a new Debian cluster that another member's file lacks among its own. */
+extern const char *ctl_hba_follow_member(const char *text, const char *other);
 
 /* Returns whether the address of a rule stands only for this machine. */
 extern bool ctl_hba_is_loopback(const char *address);

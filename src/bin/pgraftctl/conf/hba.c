@@ -20,6 +20,17 @@
 
 #include "conf/conf.h"
 
+#define SUPERUSER_RULE "local all postgres peer\n"
+
+/* What pg_createcluster writes */
+static const char debian_rules[] = SUPERUSER_RULE
+"local all all peer\n"
+"host all all 127.0.0.1/32 scram-sha-256\n"
+"host all all ::1/128 scram-sha-256\n"
+"local replication all peer\n"
+"host replication all 127.0.0.1/32 scram-sha-256\n"
+"host replication all ::1/128 scram-sha-256\n";
+
 static bool find_line(const char *text, int number, PgraftHbaLine *line);
 static void append_line(PQExpBuffer text, const char *prefix, const PgraftHbaLine *line);
 static bool comes_later(const PgraftHbaLine *line, const char *text);
@@ -191,17 +202,45 @@ ctl_hba_without_duplicates(const char *text)
 	PQExpBuffer result = createPQExpBuffer();
 	PgraftHbaLine line = {0};
 	int			n_markers = 0;
+	int			last = 0;
 
 	while (pgraft_hba_next_line(text, &line))
 	{
-		PgraftHbaRule rule = pgraft_hba_split(line.joined);
+		const char *rule = pgraft_hba_split(line.joined).text;
+		int			position = ctl_hba_find(debian_rules, rule);
 
 		n_markers += pgraft_hba_is_marker(&line);
-		if (shared == NULL || n_markers < 2 || rule.address[0] == '\0' || ctl_hba_is_loopback(rule.address) ||
-			ctl_hba_find(shared, rule.text) == 0)
+		if (shared == NULL || n_markers < 2 || rule[0] == '\0')
+		{
 			append_line(result, "", &line);
+			continue;
+		}
+		if (last == 0 && position != 1)
+		{
+			appendPQExpBufferStr(result, SUPERUSER_RULE);
+			last = 1;
+		}
+
+		/* a rule in another order than Debian's would differ, too */
+		if (position > last || ctl_hba_find(shared, rule) == 0)
+			append_line(result, "", &line);
+		last = Max(last, position);
 	}
 	return result->data;
+}
+
+const char *
+ctl_hba_follow_member(const char *text, const char *other)
+{
+	const char *own = ctl_hba_without_shared_rules(other);
+	const char *optional = debian_rules + strlen(SUPERUSER_RULE);
+	PgraftHbaLine line = {0};
+	int			number;
+
+	while (pgraft_hba_next_line(optional, &line))
+		if (ctl_hba_find(own, line.joined) == 0 && (number = ctl_hba_find(text, line.joined)) != 0)
+			text = ctl_hba_remove(text, number);
+	return text;
 }
 
 bool

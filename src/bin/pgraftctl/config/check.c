@@ -73,7 +73,10 @@ static const char *const older_files_query =
 " UNION ALL SELECT 'pg_ident.conf', concat_ws(' ', map_name, sys_name, pg_username), 'present', true"
 " FROM pg_ident_file_mappings WHERE error IS NULL) ";
 
-/* $1 the answers, $2 how "pgraftctl config set" is called. */
+/*
+ * $1 the answers, $2 how "pgraftctl config set" is called.  It advises the primary's value, or like health
+ * the greatest of a limit that standbys need.
+ */
 static const char *const comparison =
 "WITH member AS (SELECT (answer->>'id')::int AS id, (answer->>'primary')::boolean AS is_primary, answer->'facts' AS facts"
 " FROM json_array_elements(%s::json) answer),"
@@ -86,7 +89,9 @@ static const char *const comparison =
 " FROM (SELECT kind, name FROM fact GROUP BY 1, 2 HAVING count(*) = count(value)) e CROSS JOIN member m"
 " LEFT JOIN fact f ON f.id = m.id AND f.kind = e.kind AND f.name = e.name GROUP BY 1, 2, 3),"
 " differing AS (SELECT kind, name, string_agg(CASE value WHEN '' THEN 'empty' ELSE value END || ' on ' || ids, '; ' ORDER BY first) AS difference,"
-" max(value) FILTER (WHERE is_primary) AS value FROM seen GROUP BY 1, 2 HAVING count(*) > 1)"
+" CASE WHEN name ~ '^max_(connections|locks_per_transaction|prepared_transactions|wal_senders|worker_processes)$'"
+" THEN max(CASE WHEN value ~ '^[0-9]+$' THEN value::numeric END)::text"
+" ELSE max(value) FILTER (WHERE is_primary) END AS value FROM seen GROUP BY 1, 2 HAVING count(*) > 1)"
 " SELECT CASE kind WHEN 'order' THEN 'pg_hba.conf' ELSE kind END AS \"What\", name AS \"Name\","
 " CASE kind WHEN 'order' THEN 'not in the same order on all members' ELSE difference END AS \"Difference\","
 " CASE WHEN kind = 'setting' THEN 'Run \"' || %s || ' ''' || replace(name || '=' || coalesce(value, '...'), '''', '''\\''''') || '''\".'"

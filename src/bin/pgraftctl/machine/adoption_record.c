@@ -23,7 +23,8 @@
 #include "machine/machine.h"
 
 #define ENDING ".before-apply"
-#define N_FILES 5
+#define N_FILES 6
+#define MAPS CTL_DEBIAN_CONFIGURATION "/pg_ident.conf"
 
 static CtlAdoption read_state(const char *path, const char *text, CtlApplyJournal *journal);
 static const char *system_id_text(const CtlApply *apply);
@@ -88,10 +89,8 @@ ctl_check_same_bundle(const CtlApply *apply)
 }
 
 bool
-ctl_begin_adoption(const CtlApply *apply)
+ctl_begin_adoption(const CtlApply *apply, const char *settings)
 {
-	if (apply->facts->adoption != CTL_NO_ADOPTION)
-		return true;
 	if (!ctl_remove_tree(record_file(apply, "")) || !ctl_make_directory(record_file(apply, ""), 0700))
 		return ctl_fail("could not create directory \"%s\"", record_file(apply, ""));
 	for (int i = 0; i < N_FILES; i++)
@@ -103,7 +102,14 @@ ctl_begin_adoption(const CtlApply *apply)
 			!(ctl_read_file(path, &text) && ctl_write_file(saved_file(apply, path, ""), text, 0600)))
 			return false;
 	}
-	return ctl_advance_adoption(apply, CTL_ADOPTION_BEGUN);
+	return ctl_write_file(record_file(apply, CTL_SAVED_SETTINGS), settings, 0600) &&
+		ctl_advance_adoption(apply, CTL_ADOPTION_BEGUN);
+}
+
+const char *
+ctl_saved_text(const CtlApply *apply, const char *name)
+{
+	return ctl_read_or_empty(record_file(apply, name));
 }
 
 bool
@@ -147,7 +153,8 @@ ctl_restore_saved_files(const CtlApply *apply)
 		const char *saved = saved_file(apply, path, "");
 		char	   *text;
 
-		if (access(saved, F_OK) != 0 && errno == ENOENT ? !ctl_remove_file(path) :
+		/* a record of release 1.6 lacks the maps */
+		if (access(saved, F_OK) != 0 && errno == ENOENT ? strcmp(path, MAPS) != 0 && !ctl_remove_file(path) :
 			!ctl_read_file(saved, &text) ||
 			!(access(path, F_OK) == 0 ? ctl_replace_file(path, text) : ctl_write_file(path, text, 0600)))
 			return false;
@@ -215,7 +222,7 @@ changed_file(const CtlApply *apply, int i)
 	const char *paths[N_FILES] = {
 		CTL_DEBIAN_CONFIGURATION "/postgresql.conf", CTL_DEBIAN_CONFIGURATION "/pg_hba.conf",
 		CTL_DEBIAN_CONFIGURATION "/start.conf", ctl_paths(apply->facts->data_directory)->auto_conf,
-		psprintf("%s/.pgpass", getenv("HOME"))
+		psprintf("%s/.pgpass", getenv("HOME")), MAPS
 	};
 
 	return paths[i];

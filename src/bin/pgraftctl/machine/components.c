@@ -71,14 +71,18 @@ ctl_write_component(const CtlApply *apply, CtlComponent component)
 bool
 ctl_remove_component(const CtlApply *apply, CtlComponent component)
 {
+	bool		is_stopped = false;
+
 	for (const CtlPlannedFile *file = apply->files; file->path != NULL; file++)
 	{
 		CtlPlannedFile unwanted = {.component = component, .path = file->path};
 
-		if (file->component == component && access(file->path, F_OK) == 0 &&
-			!ctl_is_foreign_file(file->path) &&
-			!(ctl_disable_unit(apply, ctl_component_unit(component)) && apply_file(apply, &unwanted)))
+		if (file->component != component || access(file->path, F_OK) != 0 || ctl_is_foreign_file(file->path))
+			continue;
+		if (!((is_stopped || ctl_disable_unit(apply, ctl_component_unit(component))) &&
+			  apply_file(apply, &unwanted)))
 			return false;
+		is_stopped = true;
 	}
 	return true;
 }

@@ -240,6 +240,14 @@ extern bool ctl_check_wal_disk(const char *data_directory);
 /* Gives postgres access to the mount points among those directories, and to their lost+found. */
 extern bool ctl_apply_disks(const CtlApply *apply);
 
+/* ---- login_files.c ---- */
+
+/* Puts the user maps of the cluster file into pg_ident.conf.  The member's service must then be applied. */
+extern bool ctl_apply_maps(const CtlApply *apply);
+
+/* Removes, as postgres, those of Debian's rules from a new machine that the primary lacks. */
+extern bool ctl_follow_primary_rules(const CtlApply *apply);
+
 /* ---- primary.c ---- */
 
 /*
@@ -308,8 +316,14 @@ extern bool ctl_primary_was_adopted(const CtlApply *apply, PGconn *primary);
 /* Checks that an unfinished adoption has the bundle that it was checked with. */
 extern bool ctl_check_same_bundle(const CtlApply *apply);
 
-/* Saves the files that the adoption changes, and the facts for an undo, unless there is a record. */
-extern bool ctl_begin_adoption(const CtlApply *apply);
+/* Saves the files that the adoption changes, the server's settings, and the facts for an undo. */
+extern bool ctl_begin_adoption(const CtlApply *apply, const char *settings);
+
+/* The name under which those entries are saved */
+#define CTL_SAVED_SETTINGS "settings"
+
+/* Returns the saved text of a file, given its name without the directory, or "". */
+extern const char *ctl_saved_text(const CtlApply *apply, const char *name);
 
 /* Records the next state. */
 extern bool ctl_advance_adoption(const CtlApply *apply, CtlAdoption state);

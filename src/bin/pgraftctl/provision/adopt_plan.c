@@ -33,9 +33,9 @@
  * PostgreSQL's defaults, which are enough for five members.  More would make standbys that are
  * there pause: they need at least the primary's numbers.
  */
-#define LEAST_SENDERS 10
-#define LEAST_SLOTS 10
-#define LEAST_WORKERS 8
+const CtlMemberLimit ctl_member_limits[] = {
+	{"max_wal_senders", 10, true}, {"max_replication_slots", 10, false}, {"max_worker_processes", 8, true}, {0}
+};
 
 /*
  * Names and values that wait for a restart, also if nobody has reloaded the files: lines that
@@ -59,6 +59,7 @@ static char *tls_options(const CtlChanges *changes);
 static void change_all(CtlChanges *changes, const char *lines);
 static void change(CtlChanges *changes, const char *name, const char *value);
 static void keep_options(CtlChanges *changes);
+static void set_limits(CtlChanges *changes, const char *lines);
 static void raise_setting(CtlChanges *changes, const char *name, long least);
 static void keep_limit(CtlChanges *changes, const char *name);
 static void print_plan(const CtlOptions *options, const CtlRecord *record, const char *restart,
@@ -222,24 +223,19 @@ plan_settings(CtlOptions *options, CtlChanges *changes)
 		change(changes, "wal_level", "replica");
 	if (strcmp(setting(changes, "data_checksums"), "on") != 0)
 		change(changes, "wal_log_hints", "on");
-	raise_setting(changes, "max_wal_senders", LEAST_SENDERS);
-	raise_setting(changes, "max_replication_slots", LEAST_SLOTS);
-	raise_setting(changes, "max_worker_processes", LEAST_WORKERS);
-	keep_limit(changes, "max_wal_senders");
-	keep_limit(changes, "max_worker_processes");
+	if (options->limits != NULL)
+		set_limits(changes, options->limits);
+	else
+	{
+		for (const CtlMemberLimit *limit = ctl_member_limits; limit->name != NULL; limit++)
+		{
+			raise_setting(changes, limit->name, limit->least);
+			if (limit->binds_standbys)
+				keep_limit(changes, limit->name);
+		}
+	}
 	change_all(changes, ctl_certificate_settings(ctl_member_spec(options), &changes->tls));
 	keep_options(changes);
-}
-
-bool
-ctl_adoption_raises(const char *name, const char *value)
-{
-	long		number = strtol(value, NULL, 0);
-
-	return strcmp(name, "wal_log_hints") == 0 || (strcmp(name, "wal_level") == 0 && pg_strcasecmp(value, "minimal") == 0) ||
-		(strcmp(name, "max_wal_senders") == 0 && number < LEAST_SENDERS) ||
-		(strcmp(name, "max_replication_slots") == 0 && number < LEAST_SLOTS) ||
-		(strcmp(name, "max_worker_processes") == 0 && number < LEAST_WORKERS);
 }
 
 /* Returns the TLS settings on the server's command line, as entries of a file. */
@@ -320,6 +316,18 @@ keep_options(CtlChanges *changes)
 	PQclear(rows);
 }
 
+/* Writes each line, even with the present value, which may be a default that pgraft would raise. */
+static void
+set_limits(CtlChanges *changes, const char *lines)
+{
+	CtlConfLine line = {0};
+
+	change_all(changes, lines);
+	while (ctl_conf_next(lines, &line))
+		if (ctl_conf_get(changes->settings, ctl_conf_name(&line)) == NULL)
+			changes->settings = psprintf("%s%s", changes->settings, ctl_conf_entry(ctl_conf_name(&line), ctl_conf_value(&line)));
+}
+
 static void
 raise_setting(CtlChanges *changes, const char *name, long least)
 {
@@ -332,7 +340,7 @@ static void
 keep_limit(CtlChanges *changes, const char *name)
 {
 	char	   *value = query_value(changes, "SELECT setting FROM pg_catalog.pg_settings WHERE name = $1 AND source = 'default'"
-									" AND EXISTS (SELECT FROM pg_catalog.pg_stat_replication)", name);
+									" AND " CTL_HAS_STANDBYS, name);
 
 	if (value != NULL && ctl_conf_get(changes->settings, name) == NULL)
 		changes->settings = psprintf("%s%s", changes->settings, ctl_conf_entry(name, next_setting(changes, name)));
@@ -352,6 +360,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 	char	   *automatic = ctl_read_or_exit(auto_file);
 	char	   *standbys = query_value(changes, "SELECT string_agg(application_name, ', ') FROM pg_catalog.pg_stat_replication"
 									   " WHERE $1 <> ''", "now");
+	char	   *triggers = query_value(changes, "SELECT string_agg(evtname, $1 ORDER BY evtname) FROM pg_catalog.pg_event_trigger"
+									   " WHERE evtenabled = 'O' OR evtenabled = 'A' AND current_setting('event_triggers', true) IS NOT NULL", ", ");
 
 	printf("The server in \"%s\" runs PostgreSQL %s on port %d.\n", options->data_directory,
 		   setting(changes, "server_version"), options->postgres_port);
@@ -376,6 +386,8 @@ print_plan(const CtlOptions *options, const CtlRecord *record, const char *resta
 	printf("New files have names that begin with \"%s.\", and \"%s\".\n", options->data_directory,
 		   ctl_member_file(options->data_directory));
 	printf("In the database \"postgres\": the extension pgraft, and roles whose names begin with \"pgraft_\".\n");
+	if (triggers != NULL)
+		printf("These event triggers are not told of them: %s\n", triggers);
 	if (standbys != NULL)
 		printf("These standbys stream from the server.  Make them members with \"pgraftctl join\" afterwards: %s\n", standbys);
 	printf("\nThe server is restarted once, with: %s\n", restart);

@@ -155,8 +155,20 @@ extern bool ctl_warn_of_proxy_logins(PGconn *connection, const char *rules, cons
 
 /* ---- adopt_plan.c ---- */
 
-/* Returns whether an adoption can override this value of a setting, because a member needs more. */
-extern bool ctl_adoption_raises(const char *name, const char *value);
+/* A limit that an adoption raises to at least a value. */
+typedef struct CtlMemberLimit
+{
+	const char *name;			/* NULL ends the list */
+	int			least;
+	bool		binds_standbys; /* one with less stops replaying */
+} CtlMemberLimit;
+
+extern const CtlMemberLimit ctl_member_limits[];
+
+/* An SQL condition: a server replays this one's WAL.  pg_receivewal and logical consumers do not. */
+#define CTL_HAS_STANDBYS \
+	"EXISTS (SELECT FROM pg_catalog.pg_stat_replication r JOIN pg_catalog.pg_stat_activity a USING (pid)" \
+	" WHERE r.replay_lsn IS NOT NULL AND a.datid IS NULL)"
 
 /* The plan of an adoption. */
 typedef struct CtlChanges
