@@ -131,7 +131,7 @@ sub hints
 	succeeds([ 'switchover', @at, '--cancel' ], qr/^Cancelled/, 'switchover --cancel');
 
 	$cluster->wait_stable(primary => 1, standbys => [2]);
-	my ($command) = (pgraftctl('maintenance', @at, 1, 'on'))[2] =~ /"pgraftctl ([^"]+)"/;
+	my ($command) = (pgraftctl('reinit', @at, '--yes', 1))[2] =~ /"pgraftctl ([^"]+)"/;
 	succeeds([ shellwords($command), '--yes' ], qr/^Done: member 2 is the primary/, 'the command of a hint');
 	return;
 }
