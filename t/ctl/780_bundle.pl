@@ -27,6 +27,13 @@ my (undef, $mistakes) = run_command(\@bundle);
 is_deeply([ $mistakes =~ /has no setting "(.*)"/g ], ['pgraft.synchronus_mode'], "only a mistyped setting of pgraft is unknown");
 like($mistakes, qr/Did you mean "pgraft.synchronous_mode".*"pgraft.site" cannot be set/s, "a member's own setting is refused too");
 
+command_fails_like([qw(pgraftctl machines shop.conf)], qr/has no setting/, 'a file with mistakes has no list of machines');
+put('shop.conf', $example . "witnesses = 'a=w.example.com'\n");
+command_like(
+	[qw(pgraftctl machines shop.conf)],
+	qr/\A\{"cluster": "shop", "machines": \[\{"name": "a", "address": "w.example.com"\}(, \{"name": "db(\d)", "address": "10.77.0.\2"\}){3}\]\}\n\z/,
+	'the list of machines has the witnesses too');
+
 my $checked = $example . <<'CONF';
 hba = 'hostssl a b all scrm'                          # bad
 hba = 'hostssl a b 10.0.0.0/8 cert'

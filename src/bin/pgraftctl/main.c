@@ -98,6 +98,7 @@ static const CtlCommand *const commands[] = {
 	&ctl_cmd_report,
 	&ctl_cmd_describe,
 	&ctl_cmd_bundle,
+	&ctl_cmd_machines,
 	&ctl_cmd_apply,
 	&ctl_cmd_discard,
 	&ctl_cmd_init,

@@ -16,6 +16,7 @@
 #include "conf/conf.h"
 
 extern const CtlCommand ctl_cmd_bundle;
+extern const CtlCommand ctl_cmd_machines;
 
 /* ---- spec_values.c ---- */
 
