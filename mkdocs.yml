@@ -63,6 +63,7 @@ nav:
       - Choose a setup: deploy/index.md
       - New machines:
           - Production setup: deploy/production.md
+          - Ansible: deploy/ansible.md
           - Manual setup: deploy/manual-setup.md
       - An existing database:
           - Adopt an existing database: deploy/existing-database.md

@@ -79,7 +79,7 @@ make_network() {
 	done
 }
 
-# The kernel's settings, clock and modules are out of the machine's reach.
+# The kernel's settings, clock and modules are out of the machine's reach.  Each boot has its own id.
 boot() {
 	(
 		group=$(mktemp -d -p "$groups")
@@ -89,6 +89,8 @@ boot() {
 		exec nsenter --net="/run/netns/m$1" unshare --mount --uts --ipc --cgroup --pid --fork sh -ec '
 			mount -t proc proc proc
 			mount --bind -o ro proc/sys proc/sys
+			cat proc/sys/kernel/random/uuid >dev/boot_id
+			mount --bind -o ro dev/boot_id proc/sys/kernel/random/boot_id
 			mount -t sysfs -o ro sysfs sys
 			mount --bind "$0" sys/fs/cgroup
 			pivot_root . mnt
