@@ -91,6 +91,9 @@ boot() {
 			mount --bind -o ro proc/sys proc/sys
 			cat proc/sys/kernel/random/uuid >dev/boot_id
 			mount --bind -o ro dev/boot_id proc/sys/kernel/random/boot_id
+			mkdir -p dev/pts
+			mount -t devpts -o newinstance,ptmxmode=666,mode=620,gid=5 devpts dev/pts
+			ln -sf pts/ptmx dev/ptmx
 			mount -t sysfs -o ro sysfs sys
 			mount --bind "$0" sys/fs/cgroup
 			pivot_root . mnt
