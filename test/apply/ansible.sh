@@ -1,4 +1,4 @@
-# The playbooks of deploy/ansible, through ssh and sudo from machine 4, with real reboots.  Machine 5 becomes a witness.
+# The playbooks of deploy/ansible, through ssh and sudo from machine 4, with real reboots.  Machine 5 is first a witness, and later at a second site.
 # shellcheck shell=bash disable=SC2016,SC2154,SC2034
 
 # ---- tools ----
@@ -58,6 +58,7 @@ attend_playbook() {
 			[ "$(wc -w <<<"$down")" = 1 ]
 			rebooted+=$down
 			ip -n "m$down" address flush to 10.77.0.100
+			ip -n "m$down" address flush to 10.88.0.100
 			boot "$down"
 		fi
 		sleep 0.2
@@ -90,10 +91,11 @@ boot_ids() { local n; for n in $servers; do enter "$n" root 'cat /proc/sys/kerne
 sample_versions() { local n; for n in $servers; do enter "$n" root 'dpkg-query -Wf "\${Version}" sample'; done; }
 last_epoch() { enter 1 postgres 'psql -Atc "SELECT max(epoch) FROM pgraft_history"'; }
 
-begin_drill() {
+begin_watching() {
 	local n
 
 	epoch=$(last_epoch)
+	began=$(date +%s)
 	monitors=()
 	: >"$area/addresses"
 	for n in $servers; do
@@ -101,25 +103,29 @@ begin_drill() {
 		monitors+=($!)
 	done
 	limit=3600 enter 4 postgres "$client; echo \$\$ >drill.pid
-		exec env --default-signal=INT pgraftctl drill --duration 1h --json -d 'dbname=shop tcp_user_timeout=3000' >drill.json" &
+		exec env --default-signal=INT pgraftctl drill --duration 1h --json -d 'dbname=shop tcp_user_timeout=3000' >drill.json 2>drill.log" &
 	drilling=$!
 	await "$(with_role t)" "psql shop -Atc \"SELECT 1 FROM pg_stat_user_tables WHERE relname ~ 'drill' AND n_tup_ins > 0\" | grep 1"
 }
 
-# No commit is lost, the primary has moved once and without a rewind, and the virtual IP once or twice.
-judge_drill() {
-	local n moves
+# No commit is lost, the primary has moved once and without a rewind, and each virtual IP in $@ once or twice.
+judge_update() {
+	local n address moves
 
 	on 4 'kill -INT $(cat drill.pid)'
-	wait "$drilling" || { on 4 'cat drill.json'; exit 1; }
+	wait "$drilling" || { on 4 'cat drill.log drill.json'; exit 1; }
 	kill "${monitors[@]}"
 	on 4 'cat drill.json; grep -q "\"lost_commits\": 0" drill.json'
-	on 1 "pgraftctl history; psql -Atc \"SELECT string_agg(kind, ' ') FROM pgraft_history WHERE epoch > $epoch\" | grep -x switchover"
-	for n in $servers; do as_root "$n" "journalctl -u $unit | grep -q 'ready to accept'; if journalctl -u $unit | grep -E 'Rewinding|Cloning'; then exit 1; fi"; done
-	grep 10.77.0.100/ "$area/addresses"
-	moves=$(grep 10.77.0.100/ "$area/addresses" | grep -cv Deleted)
-	echo "The virtual IP has moved $moves times."
-	[ "$moves" -le 2 ]
+	on 1 "pgraftctl history | tail -n 20; psql -Atc \"SELECT string_agg(kind, ' ') FROM pgraft_history WHERE epoch > $epoch\" | grep -x switchover"
+	for n in $servers; do
+		as_root "$n" "journalctl -u $unit --since @$began >journal; grep -q 'ready to accept' journal; if grep -E 'Rewinding|Cloning' journal; then exit 1; fi"
+	done
+	for address in "$@"; do
+		grep -F " $address/" "$area/addresses"
+		moves=$(grep -F " $address/" "$area/addresses" | grep -cv Deleted)
+		echo "The virtual IP $address has moved $moves times."
+		[ "$moves" -le 2 ]
+	done
 }
 
 # ---- steps ----
@@ -222,9 +228,9 @@ ansible_update() {
 	boot_ids | diff "$area/before" -
 	[ "$(sample_versions)" = 1111 ]
 
-	begin_drill
+	begin_watching
 	playbook update
-	judge_drill
+	judge_update 10.77.0.100
 	[ "$rebooted" = "$((primary % 3 + 1))5$holder$primary" ]
 	[ "$(sample_versions)" = 2222 ]
 	servers='1 2 3' everywhere 'SHOW max_files_per_process' 900
@@ -236,12 +242,11 @@ ansible_failed_update() {
 
 	primary=$(with_role t)
 	sick=$((primary % 3 + 1))
-	first=$((sick % 3 + 1))
 	local servers="$servers 5"
 	for n in $servers; do offer_package "$n" 3; done
 	offer_package $sick 3 "systemctl disable $unit"
 
-	begin_drill
+	begin_watching
 	begin_playbook update '-e pgraft_timeout=90'
 	attend_playbook
 	if wait "$playing"; then exit 1; fi
@@ -258,9 +263,32 @@ ansible_failed_update() {
 	[[ $rebooted = $sick* && $rebooted != *[$first$primary]* ]]
 	playbook update
 	[ "$rebooted" = "$primary" ]
-	judge_drill
+	judge_update 10.77.0.100
 	[ "$(sample_versions)" = 3333 ]
 	on 1 'if pgraftctl status | grep maintenance; then exit 1; fi; test -z "$(pgraftctl kv ls pgraft/update)"'
+}
+
+# A standby site with a delayed member.  Each site has its own virtual IP.
+ansible_sites() {
+	local n
+
+	ansible_machines
+	for n in 5 6; do wipe $n; done
+	admit_workstation 5 6
+	make_sites_network
+	describe_sites
+	on 4 'sed -i s,10.77.0.0/24,10.1.0.0/16, shop.conf; echo members.db6.settings.recovery_min_apply_delay = 20s >>shop.conf'
+	playbook apply '-e pgraft_create=true'
+	on 4 'cp secrets/proxies/ca.crt first-ca.crt'
+	await_site east 3
+	playbook apply
+	recaps_no_change
+	begin_watching
+	playbook update
+	judge_update 10.77.0.100 10.88.0.100
+	[ "$(grep -o . <<<"$rebooted" | sort | xargs)" = "$servers" ]
+	await_site east 3
+	remove_sites_network
 }
 
 ansible_adoption() {
@@ -282,6 +310,6 @@ ansible() {
 	ansible_changes
 	ansible_update
 	ansible_failed_update
-	cut_power 5
+	ansible_sites
 	ansible_adoption
 }
