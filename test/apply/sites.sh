@@ -44,7 +44,7 @@ login_of() {
 
 begin_drill() {
 	on 4 'rm -f drill.*'
-	limit=900 enter 4 postgres "$shop; echo \$\$ >drill.pid; exec pgraftctl drill --json -d \"\$to\" >drill.json" &
+	limit=900 enter 4 postgres "$shop; sh -c 'echo \$\$ >drill.pid; exec pgraftctl drill --json -d \"\$0\"' \"\$to\" >drill.json; exit" &
 	drill=$!
 	await_drill
 }

@@ -415,6 +415,8 @@ test_sites(void)
 
 	ok(strstr(west, " 10.1.0.101/24\n") != NULL && strstr(west, "virtual_router_id 101\n") != NULL &&
 	   strstr(west, "10.0.0.100") == NULL, "a machine has the virtual IP of its site");
+	ok(strstr(plan_of(SITES "sites.west.proxy.address = '10.1.0.100/24'", "db5", false), "virtual_router_id 101\n") != NULL &&
+	   strstr(plan_of(SITES WEST_IP, "db1", false), "virtual_router_id 100\n") != NULL, "two sites never get the same router id");
 	ok(strstr(west, " --pool-mode session --site west\n") != NULL, "its proxy keeps readers at the site");
 	ok(strstr(west, "\n    --site west --certificates") != NULL && strstr(west, "pgraft.site = 'west'\n") != NULL,
 	   "it joins at that site, in the role that the leader chooses");

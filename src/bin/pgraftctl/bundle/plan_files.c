@@ -257,16 +257,34 @@ test_options(const CtlSpec *spec)
 	return options->data;
 }
 
-/* Returns the VRRP router id.  By default it is the last byte of the virtual IP, so clusters differ. */
+/*
+ * Returns the VRRP router id, or NULL without a virtual IP.  By default it is that address's last byte, so
+ * clusters differ.  Sites may share a network segment, so each takes the next id that no earlier line has.
+ */
 static const char *
 router_id(const CtlBundle *bundle)
 {
-	const char *given = ctl_spec_get_for(bundle->spec, bundle->self, "proxy.router_id");
-	const char *virtual_ip = ctl_virtual_ip(bundle->spec, bundle->self);
-	unsigned char bytes[sizeof(struct in6_addr)];
-	int			bits = virtual_ip != NULL ? ctl_parse_address(virtual_ip, bytes) : 0;
+	const CtlSpec *spec = bundle->spec;
+	const char *given = ctl_spec_get_for(spec, bundle->self, "proxy.router_id");
+	const char *own = ctl_spec_get_for(spec, bundle->self, "proxy.address");
+	bool		is_taken[PG_UINT8_MAX + 1] = {true};
 
-	return given != NULL || bits == 0 ? given : psprintf("%d", Max(bytes[bits / BITS_PER_BYTE - 1], 1));
+	for (const CtlSpecEntry *entry = spec->entries; given == NULL && entry < spec->entries + spec->n_entries; entry++)
+	{
+		unsigned char bytes[sizeof(struct in6_addr)];
+		int			bits;
+		uint8		id;
+
+		if (entry->kind->type != CTL_SPEC_VIRTUAL_IP || entry->value == NULL ||
+			(bits = ctl_parse_address(pnstrdup(entry->value, strcspn(entry->value, "/")), bytes)) == 0)
+			continue;
+		for (id = bytes[bits / BITS_PER_BYTE - 1]; is_taken[id];)
+			id++;
+		is_taken[id] = true;
+		if (entry->value == own)
+			return psprintf("%d", id);
+	}
+	return given;
 }
 
 static const char *
