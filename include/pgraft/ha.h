@@ -84,7 +84,6 @@ typedef struct PgraftHaLocal
 	uint64		archive_epoch;	/* the epoch for which archive.c has taken
 								 * over the archive */
 	PgraftTask	task;			/* the last one (src/ha/task.c) */
-	bool		pending_restart;	/* a setting waits for a restart */
 	bool		maintenance;	/* this member is in maintenance */
 	bool		has_left;		/* it was removed, and has stopped streaming */
 	uint64		hba_revision;	/* of the shared rules that are in force; 0 =

@@ -56,7 +56,10 @@ extern const GucSource *pgraft_source_address(const char *name);
 /* Calls a function for each setting that the session has changed with SET. */
 extern void pgraft_visit_session_settings(void (*visit) (const PgraftSetting *setting));
 
-/* Returns whether a restart would change any setting, as of this process's last reload. */
+/*
+ * Returns whether a restart would change any setting, as of this process's last reload.  Processes can
+ * read different versions of a file, so all but the consensus worker use the answer in PgraftStatus.
+ */
 extern bool pgraft_has_pending_restart(void);
 
 /* ---- changing ---- */

@@ -69,6 +69,8 @@ typedef struct PgraftStatus
 	int			num_voters;
 	bool		reaches_majority;	/* it is connected to a majority of the
 									 * voters, even without a leader */
+	bool		pending_restart;	/* a setting waits for a restart, as of
+									 * the worker's last reload */
 	PgraftAdvice advice;
 	uint64		config_index;
 	TimestampTz started_at;		/* of the worker */

@@ -47,7 +47,6 @@
 #include "pgraft/ha_problems.h"
 #include "pgraft/role_flags.h"
 #include "pgraft/overruled.h"
-#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
 
@@ -153,7 +152,6 @@ set_up(void)
 	/* what an earlier process has known since the server started */
 	pgraft_ha_read_local(&here->local);
 	here->local.worker_pid = MyProcPid;
-	here->local.pending_restart = pgraft_has_pending_restart();
 	here->local.promoted_behind = pgraft_ha_read_epoch(PGRAFT_FILE_PROMOTED_BEHIND);
 	(void) pgraft_ha_read_wal(&here->wal);
 	pgraft_ha_publish();
@@ -208,8 +206,6 @@ run_turn(void)
 	{
 		ConfigReloadPending = false;
 		ProcessConfigFile(PGC_SIGHUP);
-		here->local.pending_restart = pgraft_has_pending_restart();
-		pgraft_ha_publish();
 		pgraft_log_overruled();
 	}
 

@@ -132,7 +132,9 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 {
 	uint64		duplicate = pg_atomic_read_u64(&pgraft_ha_shared->duplicate_heard);
 	bool		has_data = !pgraft_ha_is_witness();
+	PgraftStatus status;
 
+	pgraft_read_status(&status);
 	*problems = *find_in_files(has_data);
 	if (pgraft_ha_turn.local.lost_lsn != InvalidXLogRecPtr)
 		pgraft_add_problem(problems, PGRAFT_CODE_LOST_WAL, pgraft_ha_turn.local.lost_lsn);
@@ -183,7 +185,7 @@ find_problems(const PgraftHaDocument *document, bool stuck, PgraftProblems *prob
 		pgraft_add_problem(problems, PGRAFT_CODE_MAINTENANCE, 1);
 	if (has_data)
 		pgraft_ha_find_pooler_problems(document, problems);
-	if (pgraft_ha_turn.local.pending_restart)
+	if (status.pending_restart)
 		pgraft_add_problem(problems, PGRAFT_CODE_RESTART, 1);
 	if (pgraft_http_port != 0)
 		pgraft_add_problem(problems, PGRAFT_CODE_HTTP_PORT, (uint64) pgraft_http_port);

@@ -253,7 +253,7 @@ restart(const PgraftHttpRequest *request, const PgraftHttpBody *body, PgraftHttp
 	if (has_role && !names_primary(body->role) && !is_replica && !is_standby_leader)
 		refuse(answer, text, 400, "PostgreSQL role should be either primary, standby_leader, or replica");
 	else if ((has_role && is_replica != view->recovers) || is_standby_leader ||
-			 (body->restart_pending && !view->pending_restart))
+			 (body->restart_pending && !view->status.pending_restart))
 		refuse(answer, text, 503, "restart conditions are not satisfied");
 	else
 		begin(request, answer, text, body->force || names_primary(body->role) ?

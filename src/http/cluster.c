@@ -96,7 +96,7 @@ append_member(StringInfo text, const PgraftHttpView *view, const PgraftHaMember 
 	else if (epoch != NULL && (leads || pgraft_display_streams(state)))
 		pgraft_json_number(text, "timeline", epoch->timeline);
 	if (member->id == (uint32) pgraft_node_id)
-		pgraft_json_true(text, "pending_restart", view->pending_restart);
+		pgraft_json_true(text, "pending_restart", view->status.pending_restart);
 	else
 		pgraft_json_true(text, "pending_restart", member->problems.values[PGRAFT_CODE_RESTART] != 0);
 	pgraft_http_append_tags(text, view, member->id != (uint32) pgraft_node_id ? member : NULL);

@@ -87,8 +87,6 @@ typedef struct PgraftHttpView
 	bool		from_archive;
 	XLogRecPtr	leader_end;		/* standby: the primary's WAL ends there; 0 =
 								 * not known */
-	bool		pending_restart;	/* a setting has another value in the
-									 * files, for then */
 } PgraftHttpView;
 
 /* ---- view.c ---- */
@@ -118,9 +116,6 @@ extern const PgraftMemberStatus *pgraft_http_status_of(const PgraftHttpView *vie
 
 /* Finds a member by its name, or else by its id.  Returns 0 if there is none, or PGRAFT_HTTP_AMBIGUOUS. */
 extern uint32 pgraft_http_member_of(const PgraftHttpView *view, const char *name);
-
-/* Records whether a setting is pending restart.  Call it after the configuration files were read. */
-extern void pgraft_http_record_settings(void);
 
 /* Converts a timestamp to microseconds since the Unix epoch. */
 extern int64 pgraft_http_unix_us(TimestampTz moment);

@@ -47,7 +47,7 @@ pgraft_http_append_patroni_metrics(StringInfo text, const PgraftHttpView *view)
 	pgraft_metric_seconds(text, "patroni_postmaster_start_time", NULL, NULL,
 						  pgraft_http_unix_us(PgStartTime));
 	pgraft_metric_gauge(text, "patroni_pending_restart",
-						"Whether a changed setting is pending restart.", view->pending_restart);
+						"Whether a changed setting is pending restart.", view->status.pending_restart);
 	append_role(text, view);
 	append_wal(text, view);
 	append_cluster(text, view);

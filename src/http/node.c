@@ -70,7 +70,7 @@ pgraft_http_append_node(StringInfo text, const PgraftHttpView *view)
 	append_replication(text, view);
 	pgraft_json_true(text, "pause", view->document.paused);
 	pgraft_json_true(text, "cluster_unlocked", view->manages && !view->has_leader);
-	pgraft_json_true(text, "pending_restart", view->pending_restart);
+	pgraft_json_true(text, "pending_restart", view->status.pending_restart);
 	if (seen != 0)
 		pgraft_json_number(text, "dcs_last_seen", (uint64) seen);
 	pgraft_http_append_tags(text, view, NULL);

@@ -23,7 +23,6 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/positions.h"
-#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/source.h"
 #include "pgraft/walreceiver.h"
@@ -35,8 +34,6 @@ static void view_standby(PgraftHttpView *view);
 static PgraftHttpRole find_role(const PgraftHttpView *view);
 static bool knows_leader(const PgraftHttpView *view);
 static PgraftHttpSync sync_in(const PgraftHaSyncSet *set, uint32 member);
-
-static bool pending_restart = false;
 
 PgraftHttpView *
 pgraft_http_read_view(void)
@@ -66,7 +63,6 @@ pgraft_http_read_view(void)
 		pgraft_ha_read_local(&view.local);
 		view.sync = pgraft_http_sync_of(&view, (uint32) pgraft_node_id);
 	}
-	view.pending_restart = pending_restart;
 	view.recovers = RecoveryInProgress();
 	own = pgraft_observe_own_facts(&view.status, &view.local);
 	view.state = own.is_starting ? PGRAFT_HTTP_STARTING :
@@ -271,15 +267,4 @@ int64
 pgraft_http_unix_us(TimestampTz moment)
 {
 	return moment + (int64) (POSTGRES_EPOCH_JDATE - UNIX_EPOCH_JDATE) * SECS_PER_DAY * USECS_PER_SEC;
-}
-
-/* ----------------------------------------------------------------
- * Settings
- * ----------------------------------------------------------------
- */
-
-void
-pgraft_http_record_settings(void)
-{
-	pending_restart = pgraft_has_pending_restart();
 }

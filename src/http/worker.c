@@ -107,7 +107,6 @@ set_up(void)
 	SetDatabaseEncoding(PG_UTF8);	/* for Unicode escapes in JSON */
 	request_timeout = RegisterTimeout(USER_TIMEOUT, abandon_request);
 	request_context = AllocSetContextCreate(TopMemoryContext, "pgraft http", ALLOCSET_DEFAULT_SIZES);
-	pgraft_http_record_settings();
 	pgraft_http_forget_change();
 	MemoryContextSwitchTo(request_context);
 }
@@ -126,7 +125,6 @@ reload(void)
 {
 	ConfigReloadPending = false;
 	ProcessConfigFile(PGC_SIGHUP);
-	pgraft_http_record_settings();
 	pgraft_ha_count_role_change();	/* tags may have changed */
 	if (load_certificates() && child >= 0)
 	{

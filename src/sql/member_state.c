@@ -260,7 +260,7 @@ static const char *
 show_pending_restarts(void)
 {
 	PgraftHaDocument *document;
-	PgraftHaLocal local;
+	PgraftStatus status;
 	StringInfoData text;
 	int			i;
 
@@ -268,10 +268,10 @@ show_pending_restarts(void)
 		return "";
 	document = palloc(sizeof(PgraftHaDocument));
 	pgraft_ha_read_document(document);
-	pgraft_ha_read_local(&local);
+	pgraft_read_status(&status);
 	initStringInfo(&text);
 	for (i = 0; i < document->n_members; i++)
-		if (document->members[i].id == (uint32) pgraft_node_id ? local.pending_restart :
+		if (document->members[i].id == (uint32) pgraft_node_id ? status.pending_restart :
 			document->members[i].problems.values[PGRAFT_CODE_RESTART] != 0)
 			appendStringInfo(&text, "%s%u", text.len > 0 ? "," : "", document->members[i].id);
 	pfree(document);

@@ -36,11 +36,11 @@
 #include "access/twophase.h"
 #include "access/xlog.h"
 #include "access/xlogrecovery.h"
+#include "utils/guc.h"
 
 #include "pgraft/ha.h"
 #include "pgraft/plain_messages.h"
 #include "pgraft/positions.h"
-#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 #include "pgraft/walreceiver.h"
 
@@ -325,9 +325,8 @@ find_objection(int kind, bool force, bool is_primary, const PgraftHaLocal *local
 }
 
 /*
- * Formats the answer to PGRAFT_TASK_NONE.  It does not use local->pending_restart: a busy "pgraft ha"
- * reloads late, and a rolling restart would skip this server.  This worker reloads before each turn, so
- * only the first answer after a reload can be outdated.
+ * Formats the answer to PGRAFT_TASK_NONE.  This worker reloads before each turn, so only the first answer
+ * after a reload can be outdated.
  */
 static void
 describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t size)
@@ -349,7 +348,7 @@ describe(const PgraftNode *node, const PgraftHaLocal *local, char *text, size_t 
 		task.state = PGRAFT_TASK_BEGUN;
 	pgraft_task_format(&task, line);
 	snprintf(text, size, "%d %d %s", works(local) && !is_returning,
-			 pgraft_has_pending_restart() || is_raised, line);
+			 node->status.pending_restart || is_raised, line);
 }
 
 /*

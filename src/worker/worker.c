@@ -36,6 +36,7 @@
 
 #include "pgraft/compat.h"
 #include "pgraft/kv_store.h"
+#include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
 
 #include "internal.h"
@@ -74,6 +75,7 @@ pgraft_consensus_main(Datum main_arg)
 	node.status.reset_at = node.status.started_at;
 	node.status.began = node.now;
 	node.status.primary_seen = node.now;
+	node.status.pending_restart = pgraft_has_pending_restart();
 	pgraft_service_begin(&node);
 	before_shmem_exit(worker_exit, (Datum) 0);
 	pgraft_publish(&node, true);
@@ -162,6 +164,7 @@ event_loop(void)
 		{
 			ConfigReloadPending = false;
 			ProcessConfigFile(PGC_SIGHUP);
+			node.status.pending_restart = pgraft_has_pending_restart();
 			pgraft_peers_reload(&node);
 		}
 		run_turn();

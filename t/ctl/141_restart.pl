@@ -33,6 +33,7 @@ $cluster->wait_stable;
 usage();
 just_started();
 busy_worker();
+edit_during_reload();
 rolling();
 supervised();
 broken_standby();
@@ -85,6 +86,22 @@ sub busy_worker
 	}
 	$cluster->thaw($id);
 	$cluster->wait_stable;
+	return;
+}
+
+# If a file is edited during a reload, only some processes read the new text.  Here the consensus worker alone does.
+sub edit_during_reload
+{
+	my ($id) = standbys();
+	my $present = $cluster->query($id, 'SHOW max_files_per_process');
+
+	$cluster->query($id, $_) for 'ALTER SYSTEM SET max_files_per_process = ' . ($present + 1), 'SELECT pg_reload_conf()';
+	$cluster->wait_until("member $id reports a pending restart", sub { $cluster->query(1, 'SHOW pgraft.pending_restarts') eq $id });
+	$cluster->query($id, "ALTER SYSTEM SET max_files_per_process = $present");
+	kill('HUP', $cluster->worker_pid($id));
+	$cluster->wait_until('the worker has read the edit', sub { ($cluster->ask($id, "SELECT pending_restart FROM pgraft_node_task($id)") // '') eq 'f' });
+	succeeds([ 'restart', '--yes', '--rolling', '--pending', at(1) ], qr/^Done/m, 'restart after an edit during a reload');
+	$cluster->query($id, 'SELECT pg_reload_conf()');
 	return;
 }
 

@@ -26,9 +26,6 @@ END { kill('CONT', $frozen) if $frozen; }
 
 succeeds([ 'init', member_options(1), '--source', address_of($source->port) ], qr/is the relay/, 'init');
 append("$data{1}/postgresql.auto.conf", $cluster->http_conf(1) . "hot_standby_feedback = on\nwal_receiver_status_interval = 1\nwal_receiver_timeout = 0\n");
-
-# after the reload by init, only some of the server's processes may have read these settings
-$cluster->query(1, 'SELECT pg_reload_conf()');
 succeeds([ 'restart', '--rolling', '--yes', '-D', $data{1} ], qr/no more members to restart/, 'a rolling restart without a primary');
 
 no_effect_on_source();
