@@ -2,9 +2,11 @@
 # names the connected clients that it would refuse, and asks.
 # shellcheck shell=bash disable=SC2016,SC2154
 
-set_networks() { bundle "sed -i '/^application.networks/d' shop.conf; ${1:+echo \"application.networks = '$1'\" >>shop.conf}"; }
+set_networks() { bundle "sed -i '/^application.networks/d' shop.conf${1:+; echo \"application.networks = '$1'\" >>shop.conf}"; }
 is_admitted() { await 4 "$client; psql -h $1 -p $2 -c 'SELECT 1'"; }
-is_refused() { await 4 "$client; psql -h $1 -p $2 -c 'SELECT 1' 2>&1 | grep '$3'"; }
+is_refused() {
+	await 4 "$client; test $2 != 5432 || PGSSLROOTCERT=secrets/members/ca.crt; psql -h $1 -p $2 -c 'SELECT 1' 2>&1 | grep '$3'"
+}
 
 # $1: the answer to the question
 apply_at_terminal() { as_root 1 "echo $1 | script -qec 'pgraftctl apply db1.bundle' said"; }
