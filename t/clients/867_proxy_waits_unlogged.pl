@@ -28,7 +28,7 @@ my $wait = q{SELECT pgraft_proxy_watch('test', 'primary', false, 0)};
 
 $cluster->form;
 $cluster->query(1, PgraftProxy::ROLE . q{; CREATE EXTENSION pg_stat_statements; CREATE ROLE shop LOGIN PASSWORD 'one'});
-my $proxy = PgraftProxy->new(from => '127.0.0.1:' . $cluster->node(1)->port, log => "$PostgreSQL::Test::Utils::log_path/866_proxy.log");
+my $proxy = PgraftProxy->new(from => '127.0.0.1:' . $cluster->node(1)->port, log => "$PostgreSQL::Test::Utils::log_path/867_proxy.log");
 
 $cluster->wait_until('a client gets through', sub { $proxy->ask('write', 'user=shop password=one') eq 'shop' });
 $proxy->wait_for_roles($cluster, 1) for 1 .. 2;
