@@ -165,7 +165,7 @@ adoption() {
 	refused 2 '--undo --yes' 'first switch over to it'
 	refused 1 '--undo --yes' 'has other members'
 	bundle 'sed -i "s/5MB/6MB/; /host crm/d" shop.conf'
-	apply_all
+	apply_all --yes
 	everywhere 'SHOW work_mem' 6MB
 	on 2 "psql -c \"ALTER SYSTEM SET archive_command = 'true'\" -c \"ALTER SYSTEM SET work_mem = '7MB'\""
 	refused 2 --check 'would not archive.*archive_command'
