@@ -10,6 +10,7 @@ use warnings FATAL => 'all';
 use PgraftCtl;
 use PgraftEventually;
 use PgraftPoolers;
+use PgraftProtocol;
 use PgraftProxy;
 use PgraftRelease;
 use PgraftWriter;
@@ -42,6 +43,7 @@ my %writers = map {
 		servers => [ [ 1, $proxies{$_}->connection('write', $login) ] ])
 } qw(old new);
 
+like($proxies{new}->said, qr/runs an older pgraft, so its "pg_hba.conf" does not apply/, 'the new proxy says that older servers give it no rules');
 upgrade($_) for 3, 2;
 switch_to(2);
 upgrade(1);
@@ -51,6 +53,17 @@ is(scalar(grep { $_->{outcome} ne 'ack' } $writers{$_}->stop), 0, "no write thro
 eventually(sub { $proxies{old}->ask('read', $login, 'SELECT pg_is_in_recovery()') }, 't', 'the old proxy leads readers to an upgraded standby');
 like(PgraftProxy::output('pg_dump', '-d', $proxies{new}->connection('write', $login)), qr/needs its own session/,
 	'the new proxy refuses pg_dump in transaction mode');
+
+# only the new proxy can list its clients, and apply the rules to them
+my $rules = "host all client 127.0.0.2/32 reject\n";
+is($cluster->query(3, "SELECT string_agg(proxy, ',') FROM pgraft_refused_clients('$rules') WHERE address IS NULL"), 'old',
+	'the server names the old proxy as one that does not list its clients');
+$cluster->run('pgraftctl', 'hba', 'add', '-d', $cluster->connection(3), $rules);
+my $log_in = sub {
+	return eval { PgraftProtocol->new($proxies{ $_[0] }{ports}{write}, 'one', user => 'client', from => '127.0.0.2')->query('SELECT 1') } // $@;
+};
+eventually(sub { $log_in->('new') =~ /login rejected/ ? 'refused' : 'admitted' }, 'refused', 'the new proxy applies a rule');
+is($log_in->('old'), 1, 'the old proxy works as before');
 
 my $proxy = $proxies{old};
 $proxy->stop;
