@@ -134,7 +134,7 @@ sub async_failover
 
 sub recovery
 {
-	my @server = (qw(postgres --single -F -D), $backup, map { ('-c', $_) } 'shared_preload_libraries=', 'archive_mode=off',
+	my @server = (qw(postgres --single -F -D), $backup, map { ('-c', $_) } 'shared_preload_libraries=', 'archive_mode=off', 'hot_standby=off',
 		"restore_command=cp $receiver->{directory}/%f %p");
 
 	unlink("$backup/standby.signal");
