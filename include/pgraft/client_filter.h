@@ -22,27 +22,18 @@ typedef struct PgraftNetwork
 	uint8		mask[16];
 } PgraftNetwork;
 
-/* How well the address field of a rule could be turned into networks. */
-typedef enum PgraftNetworksResult
-{
-	PGRAFT_NETWORKS_KNOWN = 0,
-	PGRAFT_NETWORKS_NEVER_KNOWN,	/* it is the suffix of host names */
-	PGRAFT_NETWORKS_NOT_KNOWN_NOW	/* the lookup has failed */
-} PgraftNetworksResult;
-
-/* The rules that concern the clients of one proxy, with all names of hosts resolved. */
+/* The rules that concern the clients of one proxy, with their networks. */
 typedef struct PgraftResolvedRules
 {
 	List	   *rules;			/* private to hba_filter.c */
 	List	   *doubts;			/* a sentence on each rule whose networks are
 								 * not known */
-	bool		needs_retry;	/* a later lookup may know them */
 } PgraftResolvedRules;
 
 /* ---- src/hba/hba_networks.c ---- */
 
-/* Sets *networks to those that the rule's address matches.  This can wait for the name service. */
-extern PgraftNetworksResult pgraft_networks_of_rule(const struct HbaLine *rule, List **networks);
+/* Sets *networks to those that the rule's address matches.  Returns false if unknown, as for a host name. */
+extern bool pgraft_networks_of_rule(const struct HbaLine *rule, List **networks);
 
 /* These return lists of PgraftNetwork. */
 extern List *pgraft_all_networks(void);

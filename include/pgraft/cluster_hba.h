@@ -60,6 +60,7 @@ typedef struct PgraftLogin
 	bool		ssl;
 	bool		gss;
 	uint32		member;			/* 0 = this session, or a proxy */
+	const char *host_name;		/* NULL = ask the name service if needed */
 } PgraftLogin;
 
 /* Raises an error if the plan would lock out this session's login, or a member. */

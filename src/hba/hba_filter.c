@@ -3,8 +3,8 @@
  * hba_filter.c
  *	  Translates pg_hba.conf into the filter that a proxy applies to its clients.
  *
- * PgBouncer knows only lists of names and networks, and skips any other line.  So groups, patterns and host
- * names are resolved here.  README.md says which rules hold.
+ * PgBouncer knows only lists of names and networks, and skips any other line.  So groups and patterns are
+ * resolved here.  README.md says which rules hold.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -106,13 +106,13 @@ pgraft_resolve_rules(const List *lines, const PgraftLogin *proxy)
 	{
 		Rule	   *rule = lfirst(cell);
 		bool		rejects = rule->line->auth_method == uaReject;
-		PgraftNetworksResult result = pgraft_networks_of_rule(rule->line, &rule->networks);
 
-		if (result == PGRAFT_NETWORKS_KNOWN)
+		if (pgraft_networks_of_rule(rule->line, &rule->networks))
 			continue;
 		if (rejects)
 			rule->networks = pgraft_all_networks();
-		resolved.needs_retry |= result == PGRAFT_NETWORKS_NOT_KNOWN_NOW;
+		else if (!rule->is_marked)
+			continue;			/* as is usual for the members' rules */
 		resolved.doubts = lappend(resolved.doubts,
 								  psprintf("the addresses of \"%s\" on line %d of \"%s\" are not known, so a proxy applies that rule to %s",
 										   pgraft_hba_split(rule->line->rawline).address,

@@ -286,7 +286,7 @@ pgraft_hba_matches_address(const HbaLine *rule, const PgraftLogin *login)
 		return is_in_network(login, &rule->addr, &rule->mask);
 
 	/* a name that begins with a dot is a suffix */
-	name = pgraft_login_address(login, NI_NAMEREQD);
+	name = login->host_name != NULL ? login->host_name : pgraft_login_address(login, NI_NAMEREQD);
 	if (rule->hostname[0] == '.' && strlen(name) > strlen(rule->hostname))
 		name += strlen(name) - strlen(rule->hostname);
 	return pg_strcasecmp(name, rule->hostname) == 0;

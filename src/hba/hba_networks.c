@@ -13,9 +13,7 @@
 #include "postgres.h"
 
 #include <arpa/inet.h>
-#include <netdb.h>
 
-#include "common/ip.h"
 #include "libpq/hba.h"
 #include "libpq/ifaddr.h"
 #include "port/pg_bitutils.h"
@@ -29,13 +27,12 @@ typedef struct Interfaces
 	List	   *networks;
 } Interfaces;
 
-static PgraftNetworksResult resolve_name(const char *name, List **networks);
 static void add_interface(struct sockaddr *address, struct sockaddr *netmask, void *arg);
 static List *add_network(List *networks, const void *address, const void *netmask);
 static const uint8 *bytes_of(const void *address, int family);
 static int	size_of(int family);
 
-PgraftNetworksResult
+bool
 pgraft_networks_of_rule(const HbaLine *rule, List **networks)
 {
 	Interfaces	interfaces = {rule->ip_cmp_method == ipCmpSameNet, NIL};
@@ -46,33 +43,16 @@ pgraft_networks_of_rule(const HbaLine *rule, List **networks)
 	else if (rule->ip_cmp_method != ipCmpMask)
 	{
 		if (pg_foreach_ifaddr(add_interface, &interfaces) < 0)
-			return PGRAFT_NETWORKS_NOT_KNOWN_NOW;
+			return false;
 		*networks = interfaces.networks;
 	}
 	else if (rule->hostname == NULL)
 		*networks = add_network(NIL, &rule->addr, &rule->mask);
+	else if (pg_strcasecmp(rule->hostname, "localhost") == 0)
+		*networks = pgraft_localhost_networks();
 	else
-		return resolve_name(rule->hostname, networks);
-	return PGRAFT_NETWORKS_KNOWN;
-}
-
-/* PostgreSQL lets a name match only its own addresses, so one that does not exist matches nobody. */
-static PgraftNetworksResult
-resolve_name(const char *name, List **networks)
-{
-	struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-	struct addrinfo *found = NULL;
-	int			error;
-
-	if (name[0] == '.')
-		return PGRAFT_NETWORKS_NEVER_KNOWN;
-	error = pg_getaddrinfo_all(name, NULL, &hints, &found);
-	if (error != 0)
-		return error == EAI_NONAME ? PGRAFT_NETWORKS_KNOWN : PGRAFT_NETWORKS_NOT_KNOWN_NOW;
-	for (const struct addrinfo *one = found; one != NULL; one = one->ai_next)
-		*networks = add_network(*networks, one->ai_addr, NULL);
-	pg_freeaddrinfo_all(hints.ai_family, found);
-	return PGRAFT_NETWORKS_KNOWN;
+		return false;
+	return true;
 }
 
 /* Adds an interface's network, or only its address. */

@@ -24,7 +24,7 @@
 #include "pgraft/compat.h"
 #include "pgraft/proxies.h"
 
-static void warn_of_suffix(const PgraftHbaPlan *plan, const HbaLine *rule);
+static void warn_of_name(const PgraftHbaPlan *plan, const HbaLine *rule);
 static bool find_proxy(PgraftLogin *login);
 static void warn_if_late(const PgraftHbaPlan *plan, const HbaLine *rule, PgraftLogin proxy);
 static bool is_client_role(const char *name, const char *proxy_role);
@@ -41,12 +41,13 @@ pgraft_warn_of_rejects(const PgraftHbaPlan *plan)
 	foreach(cell, plan->rules)
 	{
 		const HbaLine *rule = lfirst(cell);
+		List	   *networks;
 
 		if (rule->auth_method != uaReject ||
 			!pgraft_hba_is_shared(plan, pgraft_file_of_rule(rule), rule->linenumber))
 			continue;
-		if (rule->hostname != NULL && rule->hostname[0] == '.' && pgraft_has_proxy_role())
-			warn_of_suffix(plan, rule);
+		if (rule->hostname != NULL && !pgraft_networks_of_rule(rule, &networks) && pgraft_has_proxy_role())
+			warn_of_name(plan, rule);
 		else if (has_proxy && rule->addrlen > 0 && strstr(plan->present, rule->rawline) == NULL &&
 				 !pgraft_hba_matches_address(rule, &proxy))
 			warn_if_late(plan, rule, proxy);
@@ -54,13 +55,13 @@ pgraft_warn_of_rejects(const PgraftHbaPlan *plan)
 }
 
 static void
-warn_of_suffix(const PgraftHbaPlan *plan, const HbaLine *rule)
+warn_of_name(const PgraftHbaPlan *plan, const HbaLine *rule)
 {
 	ereport(WARNING,
-			(errmsg("a proxy cannot tell which clients are in the domain \"%s\", which %s rejects",
+			(errmsg("a proxy cannot tell which clients match the name \"%s\", which %s rejects",
 					rule->hostname, name_rule(plan, rule)),
 			 errdetail("Unless an earlier rule admits the proxy, it applies this one to all addresses."),
-			 errhint("Name networks or single hosts instead.")));
+			 errhint("Use numeric addresses instead.")));
 }
 
 /* Sets the login of a proxy that watches this server.  Returns false if there is none. */

@@ -3,8 +3,8 @@
  * session_filter.c
  *	  Keeps the filter for the clients of the proxy that has this session.
  *
- * A proxy asks twice a second.  The file is read, and its host names are resolved, only once for each reload.
- * Roles and databases are looked up each time.
+ * A proxy asks twice a second.  The file is read only once for each reload.  Roles and databases are looked
+ * up each time.  Nothing here may wait for the name service, because a proxy drops a silent session.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,12 +21,9 @@
 #include "utils/timestamp.h"
 
 #include "pgraft/client_filter.h"
-#include "pgraft/shmem.h"
-
-#define RETRY_MS 10000			/* after a lookup has failed */
 
 static void load_rules(void);
-static void resolve_rules(bool warns);
+static void resolve_rules(void);
 
 static MemoryContext file_context = NULL;
 static List *lines = NIL;
@@ -34,7 +31,6 @@ static TimestampTz loaded_at = -1;
 
 static MemoryContext resolved_context = NULL;
 static PgraftResolvedRules resolved;
-static raft_time resolved_at;
 
 char *
 pgraft_session_filter_text(void)
@@ -42,11 +38,9 @@ pgraft_session_filter_text(void)
 	if (loaded_at != PgReloadTime)
 	{
 		load_rules();
-		resolve_rules(true);
+		resolve_rules();
 		loaded_at = PgReloadTime;
 	}
-	else if (resolved.needs_retry && pgraft_monotonic_ms() - resolved_at >= RETRY_MS)
-		resolve_rules(false);
 	return pgraft_filter_text(pgraft_make_filter(&resolved));
 }
 
@@ -83,22 +77,23 @@ load_rules(void)
 
 /* Resolves the lines for this session's address.  The old result is dropped only after a success. */
 static void
-resolve_rules(bool warns)
+resolve_rules(void)
 {
 	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "pgraft resolved rules", ALLOCSET_SMALL_SIZES);
 	MemoryContext caller = MemoryContextSwitchTo(context);
 	PgraftLogin proxy = {.address = MyBEEntry->st_clientaddr.addr, .ssl = MyBEEntry->st_ssl};
 	ListCell   *cell;
 
+	/* the login has found the name if a rule needed it */
+	proxy.host_name = MyBEEntry->st_clienthostname;
 	resolved = pgraft_resolve_rules(lines, &proxy);
-	resolved_at = pgraft_monotonic_ms();
 	MemoryContextSwitchTo(caller);
 	MemoryContextSetParent(context, TopMemoryContext);
 	if (resolved_context != NULL)
 		MemoryContextDelete(resolved_context);
 	resolved_context = context;
-	foreach(cell, warns ? resolved.doubts : NIL)
+	foreach(cell, resolved.doubts)
 		ereport(WARNING,
 				(errmsg("%s", (char *) lfirst(cell)),
-				 errhint("Name networks, or hosts that the server can resolve.")));
+				 errhint("Use numeric addresses in that rule.")));
 }

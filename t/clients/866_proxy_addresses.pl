@@ -119,6 +119,10 @@ sub table
 		[ 'samehost and samenet', [ 'hostssl shop shop samehost scram-sha-256 ' . MARK, 'hostssl shop clerk samenet scram-sha-256 ' . MARK, PROXIES ],
 			[qw(shop shop 127.0.0.1 admitted)], [qw(shop shop 127.0.0.2 refused)], [qw(clerk shop 127.0.0.2 admitted)] ],
 		[ 'a host name', [ 'hostssl shop shop localhost scram-sha-256 ' . MARK, PROXIES ], [qw(shop shop 127.0.0.1 admitted)], [qw(shop shop 127.0.0.2 refused)] ],
+		[ 'a reject for a host name', [ 'host all shop client.invalid reject', PROXIES ], [qw(shop shop 127.0.0.2 refused)], [qw(clerk shop 127.0.0.2 admitted)] ],
+		[ 'members with host names',
+			[ 'hostssl all postgres,pgraft_proxy db2.invalid scram-sha-256', 'hostssl shop shop 127.0.1.0/24 scram-sha-256 ' . MARK, 'hostssl all all localhost scram-sha-256', PROXIES, 'host all all all reject' ],
+			[qw(shop shop 127.0.1.2 admitted)], [qw(shop shop 127.0.0.2 refused)], [qw(clerk shop 127.0.0.2 admitted)] ],
 		!$has_patterns ? () : [ 'patterns', [ 'host /^st /^member\d$ 127.0.0.2/32 reject', PROXIES ],
 			[qw(member1 staff 127.0.0.2 refused)], [qw(member12 staff 127.0.0.2 admitted)], [qw(member1 shop 127.0.0.2 admitted)] ],
 		[ 'no reject', [PROXIES], [qw(shop shop 127.0.0.2 admitted)] ]);
@@ -176,7 +180,7 @@ sub late_rules
 
 sub unknown_addresses
 {
-	like(set_rules('host shop shop .example.com reject', PROXIES), qr/a proxy cannot tell which clients are in the domain "\.example\.com"/,
+	like(set_rules('host shop shop .example.com reject', PROXIES), qr/a proxy cannot tell which clients match the name "\.example\.com"/,
 		'a rule for a domain causes a warning');
 	is(try_login(qw(shop shop 127.0.0.2)), 'refused', 'it holds for all addresses');
 	is(try_login(qw(clerk shop 127.0.0.2)), 'admitted', 'but only for its role');
