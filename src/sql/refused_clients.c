@@ -100,7 +100,9 @@ pgraft_sql_refused_clients(PG_FUNCTION_ARGS)
 		PgraftLogin login;
 		PgraftProxy proxy;
 
-		if (session->st_backendType != B_BACKEND || !OidIsValid(session->st_userid))
+		/* a logical walsender logs in to a database, as any other client does */
+		if ((session->st_backendType != B_BACKEND && session->st_backendType != B_WAL_SENDER) ||
+			!OidIsValid(session->st_userid) || !OidIsValid(session->st_databaseid))
 			continue;
 		login = pgraft_login_of_session(session);
 		login.database = get_database_name(session->st_databaseid);

@@ -205,6 +205,10 @@ sub connected_clients
 	is($clients[1]->query('SELECT 1'), 1, 'a client has a server connection');
 	is($refused->('host all clerk all reject', PROXIES) =~ s/\(f,127\.0\.0\.1,(?!shop)\w+,clerk\) //gr, '(f,127.0.0.1,shop,clerk) (t,127.0.0.2,shop,clerk)',
 		'it names its own sessions, and clients whose proxy it would refuse');
+	$cluster->query(1, q{CREATE ROLE feed LOGIN REPLICATION PASSWORD 'one'});
+	open(my $feed, '|-', 'psql', '-Xq', "host=127.0.0.1 port=$port{1} user=feed password=one dbname=shop replication=database sslmode=require") or die "psql: $!\n";
+	eventually(sub { $refused->('host all feed all reject', PROXIES) }, '(f,127.0.0.1,shop,feed)', 'it names a client of logical replication');
+	close($feed);
 	kill('STOP', $proxy->{pid});
 	is($refused->($restricted, PROXIES), '(t,,,)', 'it names a proxy that does not answer');
 	kill('CONT', $proxy->{pid});
