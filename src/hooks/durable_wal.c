@@ -64,7 +64,7 @@ lasting_wal(void)
 		return PGRAFT_ALL_WAL;
 	pgraft_ha_refresh_document(&document, &version);
 	for (int i = 0; i < document.n_members; i++)
-		flushed[i] = pgraft_ha_standby_flush(document.members[i].id);
+		flushed[i] = pgraft_ha_member_progress(document.members[i].id).flushed_lsn;
 	return pgraft_lasting_wal(&document, flushed, XLOG_BLCKSZ);
 }
 

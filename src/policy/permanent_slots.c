@@ -44,26 +44,25 @@ may_retain(const PgraftCopyInput *input, uint64 lsn)
 }
 
 /*
- * A failover chooses the candidate with the most WAL, and none that is more than maximum_lag behind the
- * recorded position.  So a reader is not held up for long while all standbys are down.
+ * A failover chooses among the candidates that report, so it can choose any of them, but none that is more
+ * than maximum_lag behind the recorded position.  That also bounds what a candidate that is down holds back.
  */
 uint64
 pgraft_lasting_wal(const PgraftHaDocument *document, const uint64 *flushed, uint64 page_size)
 {
-	uint64		lasting = 0;
-	bool		has_candidate = false;
+	uint64		required = 0;
+	uint64		least = PGRAFT_ALL_WAL;
 	int			i;
 
 	if (document->primary_lsn > document->maximum_lag)
-		lasting = (document->primary_lsn - document->maximum_lag) / page_size * page_size;
+		required = (document->primary_lsn - document->maximum_lag) / page_size * page_size;
 	for (i = 0; i < document->n_members; i++)
 	{
 		if (document->members[i].id == document->primary ||
 			!pgraft_ha_may_lead(document, &document->members[i]))
 			continue;
-		has_candidate = true;
-		if (flushed[i] > lasting)
-			lasting = flushed[i];
+		if (flushed[i] < least)
+			least = flushed[i];
 	}
-	return has_candidate ? lasting : PGRAFT_ALL_WAL;
+	return least > required ? least : required;
 }

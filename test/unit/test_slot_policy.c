@@ -151,10 +151,11 @@ test_lasting_wal(void)
 		uint64		flushed[4];
 		uint64		lasting;
 	}			rows[] = {
-		{"the candidate with the most WAL counts", 4, 300, {0, 0, 920, 980}, 980},
-		{"a member that may not lead does not count", 4, 300, {0, 990, 920, 0}, 920},
+		{"the candidate with the least WAL counts, as the other may not report", 4, 300, {0, 0, 920, 980}, 920},
+		{"a member that may not lead does not count", 4, 300, {0, 810, 980, 920}, 920},
+		{"a candidate that is down may return, so the allowed lag counts", 4, 300, {0, 0, 980, 0}, 700},
 		{"without standbys, the allowed lag counts, in whole pages", 4, 300, {0, 0, 0, 0}, 700},
-		{"a candidate beyond the allowed lag holds nothing back", 4, 300, {0, 0, 500, 0}, 700},
+		{"a candidate beyond the allowed lag holds back no more than that", 4, 300, {0, 0, 500, 980}, 700},
 		{"a lag beyond the start of the WAL allows nothing", 4, 2000, {0, 0, 0, 0}, 0},
 		{"without a candidate, all WAL lasts", 2, 300, {0, 0}, PGRAFT_ALL_WAL}
 	};
