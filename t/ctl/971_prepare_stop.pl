@@ -47,6 +47,8 @@ sub hand_over
 	my ($id) = @_;
 
 	succeeds(prepare($id), qr/^Done: member [^$id] is the primary/m, "the primary $id");
+	is($cluster->query($id, "SELECT count(*) FROM pgraft_leases WHERE 'pgraft/stopping/$id' = ANY (keys) AND ttl > '10s'"),
+		1, 'it is still known to be stopping');
 	$cluster->stop($id);
 	return $cluster->wait_primary;
 }

@@ -4,7 +4,8 @@
  *	  pgraftctl prepare-stop: lets a primary switch over before its service is stopped.
  *
  * src/policy/departure.c decides.  A member that has to wait holds the lock pgraft/stopping/ID, by which the
- * others know that it is about to stop.  The lock ends by itself, so a restart needs no cleanup.
+ * others know that it is about to stop.  It lasts longer than a request for a switchover, during which it
+ * cannot be renewed.  It ends by itself, so a restart needs no cleanup.
  *
  * The work is done by a child process, so that the time limit holds wherever it hangs.
  *
@@ -33,7 +34,7 @@
 #define LOCK_PREFIX "'pgraft/stopping/'"
 #define ANNOUNCE \
 	"SELECT pgraft_lock(" LOCK_PREFIX " || current_setting('pgraft.node_id'), 'prepare-stop'," \
-	" greatest('5s', 3 * current_setting('pgraft.election_timeout')::interval))"
+	" greatest('15s', 3 * current_setting('pgraft.election_timeout')::interval))"
 
 /* Has the columns below, and one row.  $1 says whether this member has requested a switchover. */
 #define FACTS \
@@ -125,10 +126,20 @@ prepare(void *argument)
 	{
 		char	   *primary = observe(connection, &facts);
 		PgraftDeparture step;
+		bool		stays;
 
 		facts.waited_ms = (long) ctl_waited_ms(&wait);
 		step = pgraft_decide_departure(&facts);
-		if (step != PGRAFT_DEPARTURE_WAIT && step != PGRAFT_DEPARTURE_HAND_OVER)
+		stays = step == PGRAFT_DEPARTURE_WAIT || step == PGRAFT_DEPARTURE_HAND_OVER;
+
+		/* after a handover, the lock must last until the server has stopped */
+		if (stays ? ctl_now_ms() >= renew_at : facts.attempts > 0)
+		{
+			/* a full store must not prevent the switchover */
+			PQclear(ctl_try_query(connection, ANNOUNCE, 0, NULL, CTL_PROBE_SECONDS));
+			renew_at = ctl_now_ms() + RENEW_MS;
+		}
+		if (!stays)
 		{
 			PQfinish(connection);
 			return report_step(step, facts.attempts > 0, primary);
@@ -137,12 +148,6 @@ prepare(void *argument)
 		{
 			facts.attempts++;
 			request_switchover(connection);
-		}
-		else if (ctl_now_ms() >= renew_at)
-		{
-			/* a full store must not prevent the switchover */
-			PQclear(ctl_try_query(connection, ANNOUNCE, 0, NULL, CTL_PROBE_SECONDS));
-			renew_at = ctl_now_ms() + RENEW_MS;
 		}
 	} while (ctl_keep_waiting(&wait));
 	return CTL_FAILED;
