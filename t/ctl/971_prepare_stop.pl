@@ -6,7 +6,9 @@
 use strict;
 use warnings FATAL => 'all';
 
+use IPC::Run ();
 use PgraftCtl;
+use PostgreSQL::Test::Utils qw(slurp_file);
 use Test::More;
 
 set_up('prepare_stop');
@@ -18,6 +20,17 @@ succeeds([ 'join', member_options($_), '--from', "host=127.0.0.1 port=$port{1} u
 $cluster->wait_stable;
 
 succeeds(prepare(2), qr/not the primary/, 'a standby');
+
+my ($postmaster) = slurp_file("$data{2}/postmaster.pid") =~ /^(\d+)/;
+my $said = '';
+kill('STOP', $postmaster);
+my $command = IPC::Run::start([ 'pgraftctl', @{ prepare(2) } ], '>&', \$said);
+$cluster->wait_until('the first poll has failed', sub { $command->pump_nb; $said =~ /role/ });
+kill('CONT', $postmaster);
+$command->finish;
+like($said, qr/waiting for the server to report its role.*not the primary/s, 'a silent server is asked again');
+$cluster->wait_stable;
+
 $cluster->query(1, 'SELECT pgraft_pause()');
 succeeds(prepare(1), qr/is paused/, 'a paused cluster');
 $cluster->query(1, 'SELECT pgraft_resume()');

@@ -64,6 +64,8 @@ enum
 
 static int	run_prepare_stop(CtlOptions *options);
 static int	prepare(void *argument);
+static void await_role(const char *data_directory, CtlOwn *own);
+static bool lacks_ha_mode(const char *data_directory);
 static char *observe(PGconn *connection, PgraftDepartureFacts *facts);
 static void request_switchover(PGconn *connection);
 static int	report_step(PgraftDeparture step, bool has_tried, const char *primary);
@@ -112,8 +114,7 @@ prepare(void *argument)
 	PGconn	   *connection;
 	CtlOwn		own;
 
-	/* a server that is down or hangs can hand nothing over */
-	ctl_poll_own(options->data_directory, &own);
+	await_role(options->data_directory, &own);
 	if (own.role == NULL)
 	{
 		printf("Nothing to do: the server in \"%s\" does not report a role.\n", options->data_directory);
@@ -151,6 +152,44 @@ prepare(void *argument)
 		}
 	} while (ctl_keep_waiting(&wait));
 	return CTL_FAILED;
+}
+
+/*
+ * Polls the server until it reports a role, is down, or turns out to have no HA mode.  One that is slow or
+ * refuses the connection may be a busy primary.
+ */
+static void
+await_role(const char *data_directory, CtlOwn *own)
+{
+	for (bool is_first = true;; is_first = false)
+	{
+		ctl_poll_own(data_directory, own);
+		if (own->role != NULL || !(own->answers || own->silent) ||
+			(own->answers && lacks_ha_mode(data_directory)))
+			return;
+		if (is_first)
+			pg_log_warning("waiting for the server to report its role: %s", own->reason);
+		ctl_pause(RETRY_MS);
+	}
+}
+
+/* Returns whether the server says that it does not run in HA mode. */
+static bool
+lacks_ha_mode(const char *data_directory)
+{
+	PGconn	   *connection = ctl_connect_to_own(data_directory);
+	bool		lacks = false;
+
+	if (PQstatus(connection) == CONNECTION_OK)
+	{
+		PGresult   *row = ctl_try_query(connection, "SELECT pg_catalog.current_setting('pgraft.member_state', true)",
+										0, NULL, CTL_PROBE_SECONDS);
+
+		lacks = PQntuples(row) == 1 && PQgetvalue(row, 0, 0)[0] == '\0';
+		PQclear(row);
+	}
+	PQfinish(connection);
+	return lacks;
 }
 
 /* Reads the facts that the server has, and returns the primary's number.  Exits if that fails. */
