@@ -17,6 +17,8 @@
 
 #include <unistd.h>
 
+#include "pgraft/site_name.h"
+
 #include "cli/cli.h"
 #include "cluster/cluster.h"
 #include "control/control.h"
@@ -25,10 +27,15 @@
 /* keepalived learns of the maintenance within 4 s, and another machine then waits for preempt_delay. */
 #define MOVE_MS 30000
 
-/* The other proxies that answer, and that of member $1, each with the virtual IP that it holds. */
+/*
+ * The other proxies that answer, and that of member $1, each with the virtual IP that it holds.  A proxy
+ * without a member may be at any site.
+ */
 #define PROXIES \
 	"WITH p AS (SELECT substring(a.application_name, '^" CTL_HOLDER_PREFIX "(.+)') AS address," \
-	" m.node_id IS NOT DISTINCT FROM $1::int AS is_own, coalesce(m.tags ~ '(^|,)maintenance(,|$)', false) AS yields" \
+	" m.node_id IS NOT DISTINCT FROM $1::int AS is_own, coalesce(m.tags ~ '(^|,)maintenance(,|$)', false) AS yields," \
+	" m.node_id IS NULL OR " PGRAFT_SITE_IN_TAGS("m.tags") " IS NOT DISTINCT FROM" \
+	" (SELECT " PGRAFT_SITE_IN_TAGS("o.tags") " FROM pg_stat_pgraft_ha_members o WHERE o.node_id = $1::int) AS is_near" \
 	" FROM pg_stat_pgraft_proxies x JOIN pg_stat_activity a USING (pid)" \
 	" LEFT JOIN pg_stat_pgraft_ha_members m ON m.name IN (x.name, split_part(x.name, ':', 1)) WHERE x.state <> 'silent') "
 
@@ -174,7 +181,7 @@ await_move(PGconn *connection, const CtlOptions *options, const char *id, const 
 	do
 	{
 		PGresult   *row = ctl_read(connection, PROXIES "SELECT bool_and(NOT is_own) FILTER (WHERE address = $2),"
-								   " count(*) FILTER (WHERE NOT is_own AND NOT yields) = 0 FROM p",
+								   " count(*) FILTER (WHERE is_near AND NOT is_own AND NOT yields) = 0 FROM p",
 								   lengthof(parameters), parameters, CTL_OR_EXIT);
 		bool		has_moved = PQgetvalue(row, 0, 0)[0] == 't';
 		bool		is_alone = PQgetvalue(row, 0, 1)[0] == 't';
