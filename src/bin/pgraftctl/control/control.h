@@ -29,9 +29,12 @@ extern const CtlCommand ctl_cmd_maintenance;
 #define CTL_STATE_NUMBERS(name) \
 	"pg_catalog.substring(pg_catalog.current_setting('pgraft.member_state'), ' " name "=([0-9,]+)')"
 
+/* An SQL expression for the first of these tags that keeps a member from becoming the primary; or null. */
+#define CTL_BARRING_TAG(tags) "substring(" tags ", '(?:^|,)(maintenance|delayed|old_version|nofailover)(?:$|,)')"
+
 /* An SQL expression for why the standby h, a row of pg_stat_pgraft_ha_members, cannot take over; or null. */
 #define CTL_WHY_NO_SUCCESSOR \
-	"coalesce('has the tag ' || substring(h.tags, '(?:^|,)(maintenance|delayed|old_version|nofailover)(?:$|,)')," \
+	"coalesce('has the tag ' || " CTL_BARRING_TAG("h.tags") "," \
 	" CASE WHEN h.state IN ('unreachable', 'unknown', 'rewind', 'reclone') THEN 'is in the state ' || h.state END)"
 
 /* ---- switchover.c ---- */

@@ -33,7 +33,7 @@
 	" WHEN t.tag IS NOT NULL THEN 'it has the tag ' || t.tag END, m.state," \
 	" has_function_privilege((SELECT p.oid FROM pg_proc p, pg_extension e WHERE extname = 'pgraft'" \
 	" AND pronamespace = extnamespace AND proname = 'pgraft_switchover'), 'EXECUTE')" \
-	" FROM m p, m, substring(m.tags, '(?:^|[ ,])(maintenance|delayed|old_version|nofailover)(?:$|[ ,])') t (tag)" \
+	" FROM m p, m, " CTL_BARRING_TAG("m.tags") " t (tag)" \
 	" WHERE p.role = 'primary' AND p.state = 'steady' ORDER BY 3, 1"
 
 /* The primary, if no change is under way and member $1 is that primary or follows it. */
