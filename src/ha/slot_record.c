@@ -35,6 +35,7 @@
 #include "internal.h"
 
 #define MOVE_MS 1000			/* between records that only confirm more */
+#define ERROR_SERIES_MS 10000	/* errors closer together are logged once */
 
 typedef struct Tracked
 {
@@ -91,18 +92,32 @@ pgraft_ha_record_slots(bool at_once)
 	PG_END_TRY();
 }
 
-/* Writes the record of the permanent physical slots, if one is due. */
+/* Writes the record of the permanent physical slots, if one is due.  Logs the first error of a series. */
 static void
 record_permanent_slots(bool at_once)
 {
 	static char prefix[] = PGRAFT_PERMANENT_PREFIX;
-	PgraftPermanentSlots slots;
+	static raft_time failed_at = 0;
+	MemoryContext context = CurrentMemoryContext;
 
-	if (!pgraft_ha_provide_permanent_slots(at_once, &slots))
-		return;
-	insert_record(prefix, (char *) slots.at, (size_t) slots.n * sizeof(PgraftPermanentSlot));
-	XLogFlush(quiet.end);
-	pgraft_set_permanent_slots(slots.at, slots.n);
+	PG_TRY();
+	{
+		PgraftPermanentSlots slots;
+
+		if (pgraft_ha_provide_permanent_slots(at_once, &slots))
+		{
+			insert_record(prefix, (char *) slots.at, (size_t) slots.n * sizeof(PgraftPermanentSlot));
+			XLogFlush(quiet.end);
+			pgraft_set_permanent_slots(slots.at, slots.n);
+		}
+	}
+	PG_CATCH();
+	{
+		pgraft_recover_from_slot_error(context,
+									   failed_at == 0 || pgraft_monotonic_ms() - failed_at > ERROR_SERIES_MS);
+		failed_at = pgraft_monotonic_ms();
+	}
+	PG_END_TRY();
 }
 
 /*

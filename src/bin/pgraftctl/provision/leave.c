@@ -274,8 +274,8 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 }
 
 /*
- * Removes a stopped standby's copies of the primary's logical slots.  They would retain WAL and catalog rows
- * forever.  Returns false after an error message.
+ * Removes a stopped standby's copies of the primary's logical and permanent slots.  They would retain WAL and
+ * catalog rows forever.  Returns false after an error message.
  */
 static bool
 remove_slot_copies(const char *data_directory)
