@@ -12,6 +12,9 @@
  *	it is still that of the recovery	removes the new timeline, and puts recovery.signal back
  *	a signal file exists, or any other	only removes the marker
  *
+ * Redo also ends if the WAL does not reach the target, and PostgreSQL fails only after that.  So the marker
+ * does not prove that the target was reached.
+ *
  * The target in the settings would be no evidence, because restore tools leave it there.  But a script may
  * remove it once recovery.signal is gone, and the start is then refused.  The marker is in the data
  * directory, so that it does not outlive the data.
@@ -74,9 +77,11 @@ pgraft_ha_resume_restore(void)
 			ereport(FATAL,
 					(errcode(ERRCODE_OBJECT_NOT_IN_PREREQUISITE_STATE),
 					 errmsg("the recovery of this server must be repeated, but its target is no longer set"),
-					 errdetail("The server stopped at the target, %X/%X, before its new timeline was durable.",
+					 errdetail("Its last recovery ended at %X/%X, at or before the target, and no new timeline became durable.",
 							   LSN_FORMAT_ARGS(control->minRecoveryPoint)),
-					 errhint("Put the recovery target back into the settings, and start the server again.")));
+					 errhint("Put the recovery target back into the settings, and start the server again. "
+							 "To give up the target and replay all WAL in \"pg_wal\", remove the file \"%s/%s\" instead.",
+							 DataDir, PGRAFT_RESTORE_END_FILE)));
 		pgraft_ha_remove_timeline(timeline, control->minRecoveryPoint);
 		(void) durable_rename(PGRAFT_RESTORE_END_FILE, RECOVERY_SIGNAL_FILE, FATAL);
 		ereport(LOG,

@@ -43,6 +43,7 @@ sub stop_before_history_file
 	ok(!-e "$data{1}/recovery.signal", 'PostgreSQL has removed recovery.signal');
 	my (undef, $refusal) = run_command([ qw(timeout 60 postgres -D), $data{1}, qw(-c recovery_target_lsn=) ]);
 	like($refusal, qr/FATAL:  the recovery of this server must be repeated, but its target is no longer set/, 'a start without the target');
+	like($refusal, qr{HINT: .* remove the file "[^"]+/pgraft\.restore_end"}, 'the hint says how to give up');
 
 	my $command = hold_recovery(sub { start_command('recover') });
 	$cluster->wait_until('recover waits', sub { $command->pump_nb; $said =~ /waiting for recovery to reach its target/ });
