@@ -126,7 +126,7 @@ my $two_sites = $example =~ s/^(?:members|proxy.address).*\n//mgr . $sites . "ap
 %first = secrets();
 put('shop.conf', $two_sites);
 command_checks_all(\@bundle, 0, [qr/application.crm.password/], [qr/\A\z/], 'a second site and application are accepted');
-command_like([qw(openssl x509 -noout -checkip 10.88.0.100 -in secrets/proxies/front.crt)], qr/does match/,
+command_like([qw(openssl x509 -noout -checkip 10.88.0.101 -in secrets/proxies/front.crt)], qr/does match/,
 	"the proxies' certificate gets the new virtual IP unasked");
 is(join(' ', grep { $first{$_} && !/bundle|manifest/ } split(' ', changed())), 'proxies/front.crt', 'no other secret changes');
 ok(index(slurp_file('secrets/db6.bundle'), slurp_file('secrets/application.crm.password')) >= 0, 'the bundles have the new password');

@@ -58,7 +58,7 @@ attend_playbook() {
 			[ "$(wc -w <<<"$down")" = 1 ]
 			rebooted+=$down
 			ip -n "m$down" address flush to 10.77.0.100
-			ip -n "m$down" address flush to 10.88.0.100
+			ip -n "m$down" address flush to 10.88.0.101
 			boot "$down"
 		fi
 		sleep 0.2
@@ -285,7 +285,7 @@ ansible_sites() {
 	recaps_no_change
 	begin_watching
 	playbook update
-	judge_update 10.77.0.100 10.88.0.100
+	judge_update 10.77.0.100 10.88.0.101
 	[ "$(grep -o . <<<"$rebooted" | sort | xargs)" = "$servers" ]
 	await_site east 3
 	remove_sites_network

@@ -21,6 +21,10 @@ grow_applications() {
 	on 4 "$client; $reader; for sql in 'TABLE \"a b\".secret' \"SELECT nextval('s')\" 'CREATE TABLE t ()' 'TRUNCATE orders'; do
 		psql -c \"\$sql\" 2>&1 | grep 'permission denied'; done"
 
+	on 4 "$client; psql -c 'GRANT INSERT ON orders TO \"Read\"\"er\"'"
+	refused 1 '' 'can write'
+	on 4 "$client; psql -c 'REVOKE INSERT ON orders FROM \"Read\"\"er\"'"
+
 	# a new name would bring a new password
 	bundle 'sed -i "s/^application[.]/applications.shop./" shop.conf'
 	refused 1 '' 'application.shop.password'
@@ -79,14 +83,20 @@ grow_sites() {
 	clients_from 10.77.0.4
 	for n in 5 6; do wipe $n; done
 	describe_sites
-	bundle true
-	on 4 'openssl x509 -in secrets/proxies/front.crt -noout -checkip 10.88.0.100 | grep "does match"'
+	on 4 'cp shop.conf right.conf'
+	bundle "sed -i \"s/'db1, db2, db3'/'db1, db3, db5'/; s/'db5, db6'/'db2, db6'/\" shop.conf"
+	refused 1 '' 'the primary is at site "west"'
+	bundle 'cp right.conf shop.conf'
+	on 4 'openssl x509 -in secrets/proxies/front.crt -noout -checkip 10.88.0.101 | grep "does match"'
 	apply_all --restart
 	await_site east 3
-	await 4 "$client; psql -h 10.88.0.100 -c 'INSERT INTO orders VALUES (1)'"
+	await 4 "$client; psql -h 10.88.0.101 -c 'INSERT INTO orders VALUES (1)'"
 	changes_nothing
 	bundle 'sed -i s/sites.east/sites.north/ shop.conf'
 	refused 1 '' 'cannot move to "north"'
+	bundle 'sed -i "s/sites.north/sites.east/; s/standby_sites = on/standby_sites = off/" shop.conf'
+	apply 1
+	for n in 5 6; do await_role "db$n" voter; done
 	remove_sites_network
 }
 

@@ -93,7 +93,7 @@ check_applications() {
 	await 4 "$reports; psql \"\$to\" -Atc 'TABLE sales.orders' | grep -x 1"
 	on 4 "$reports; psql \"\$to port=6432\" -c 'DELETE FROM sales.orders' 2>&1 | grep 'permission denied'
 		psql \"\$to\" -c 'TABLE pg_authid' 2>&1 | grep 'permission denied'"
-	for host in 10.77.0.100 10.88.0.100 '10.77.0.2 port=5432 sslrootcert=secrets/members/ca.crt'; do
+	for host in 10.77.0.100 10.88.0.101 '10.77.0.2 port=5432 sslrootcert=secrets/members/ca.crt'; do
 		clients_from 10.2.0.4
 		on 4 "$crm; psql \"\$to host=$host\" -c 'SELECT'; if psql \"\$to host=$host dbname=shop\" -c 'SELECT'; then exit 1; fi"
 		on 4 "$shop; if psql \"\$to host=$host\" -c 'SELECT'; then exit 1; fi"
@@ -143,10 +143,10 @@ sites() {
 	await_site east 3
 	changes_nothing
 	for n in $servers; do await "$n" 'curl -f 127.0.0.1:8008/metrics 127.0.0.1:8009/readiness'; done
-	await 4 "$shop; psql \"\$to host=10.88.0.100\" -c SELECT && psql \"\$to host=10.77.0.100\" -c SELECT"
+	await 4 "$shop; psql \"\$to host=10.88.0.101\" -c SELECT && psql \"\$to host=10.77.0.100\" -c SELECT"
 	check_applications
 	check_readers 10.77.0.100 '10.77.0.[23]'
-	check_readers 10.88.0.100 '10.88.0.[56]'
+	check_readers 10.88.0.101 '10.88.0.[56]'
 
 	begin_drill
 	lose_first_site

@@ -388,6 +388,10 @@ test_mistakes_of_names(void)
 		{SITES "sites.west.proxy.router_id = 7", "needs \"sites.west.proxy.address\""},
 		{SITES "sites.west.proxy.address = '10.0.0.100/16'", "has the same address"},
 		{SITES "sites.west.proxy.address = '10.1.0.5/24'", "member \"db5\" has the address"},
+		{SITES "sites.west.proxy.address = '10.1.0.100/24'", "same router id 100"},
+		{SITES WEST_IP "sites.east.proxy.router_id = 101", "same router id 101"},
+		{SITES WEST_IP "proxy.router_id = 7", "same router id 7"},
+		{EXAMPLE "applications.crm.networks = ' ,'", "is empty"},
 		{SITES "sites.WEST.members = ' '", "already set in line 5"},
 		{SITES "proxy.enabled = off", "contradicts"},
 		{SITES "members.db5.learner = on", "the site decides"},
@@ -415,8 +419,6 @@ test_sites(void)
 
 	ok(strstr(west, " 10.1.0.101/24\n") != NULL && strstr(west, "virtual_router_id 101\n") != NULL &&
 	   strstr(west, "10.0.0.100") == NULL, "a machine has the virtual IP of its site");
-	ok(strstr(plan_of(SITES "sites.west.proxy.address = '10.1.0.100/24'", "db5", false), "virtual_router_id 101\n") != NULL &&
-	   strstr(plan_of(SITES WEST_IP, "db1", false), "virtual_router_id 100\n") != NULL, "two sites never get the same router id");
 	ok(strstr(west, " --pool-mode session --site west\n") != NULL, "its proxy keeps readers at the site");
 	ok(strstr(west, "\n    --site west --certificates") != NULL && strstr(west, "pgraft.site = 'west'\n") != NULL,
 	   "it joins at that site, in the role that the leader chooses");

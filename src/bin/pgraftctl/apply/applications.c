@@ -18,10 +18,16 @@
 /* Has a line for each role whose password "apply" has set. */
 #define OWNED_ROLES_KEY "pgraft/apply/role"
 
-/* Has a row if role $1 can write whatever its privileges on tables are.  $2 is the role of a writer. */
+/* Has a row if role $1 has the rights of writer $2, of the owner of database $3, or of all writers. */
 #define IS_POWERFUL \
-	"SELECT 1 FROM pg_roles r, pg_roles w WHERE r.rolname = $1 AND w.rolname IN ($2, 'pg_write_all_data')" \
-	" AND pg_has_role(r.oid, w.oid, 'MEMBER')"
+	"SELECT 1 FROM pg_roles r, pg_roles w WHERE r.rolname = $1 AND pg_has_role(r.oid, w.oid, 'MEMBER')" \
+	" AND (w.rolname IN ($2, 'pg_write_all_data') OR w.oid = (SELECT datdba FROM pg_database WHERE datname = $3))"
+
+/* Returns a relation that role $1 owns or may change, also through another role. */
+#define WRITABLE_RELATION \
+	"SELECT c.oid::regclass FROM pg_class c, pg_roles r WHERE r.rolname = $1 AND c.relpersistence <> 't' AND" \
+	" (pg_has_role(r.oid, c.relowner, 'MEMBER') OR EXISTS (SELECT FROM aclexplode(c.relacl) a WHERE a.grantee <> 0" \
+	" AND a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE') AND pg_has_role(r.oid, a.grantee, 'MEMBER'))) LIMIT 1"
 
 /* Has a row if role $1 may read the tables that role $2 creates from now on. */
 #define READS_NEW_TABLES \
@@ -45,6 +51,7 @@
 static const char *owner_line(const CtlApplication *application);
 static bool check_password(const CtlApply *apply, PGconn *primary, const CtlApplication *application);
 static bool check_reader(const CtlSpec *spec, PGconn *primary, const CtlApplication *reader);
+static PGconn *connect_to(PGconn *primary, const char *database);
 static bool is_first_writer(const CtlSpec *spec, const CtlApplication *application);
 static void let_read(const CtlApply *apply, PGconn *primary, const CtlApplication *reader);
 
@@ -82,24 +89,44 @@ check_password(const CtlApply *apply, PGconn *primary, const CtlApplication *app
 	return false;
 }
 
-/* Refuses a read-only application whose role is a superuser, or has the rights of a writer. */
+/* Refuses a read-only application whose role exists, and can write. */
 static bool
 check_reader(const CtlSpec *spec, PGconn *primary, const CtlApplication *reader)
 {
+	PGconn	   *connection = connect_to(primary, reader->database);
+	const char *relation = connection != NULL ? ctl_ask(connection, WRITABLE_RELATION, reader->role) : "";
+	bool		is_powerful = false;
+
+	PQfinish(connection);
 	foreach_application(writer, spec)
 	{
-		const char *roles[] = {reader->role, writer->role};
+		const char *parameters[] = {reader->role, writer->role, reader->database};
 
-		if (!ctl_writes_to(writer, reader->database) ||
-			(ctl_value(ctl_read(primary, IS_POWERFUL, 2, roles, CTL_OR_EXIT)) == NULL &&
-			 strcmp(ctl_ask(primary, "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = $1", reader->database), reader->role) != 0))
-			continue;
-		pg_log_error("application \"%s\" is read-only, but its role \"%s\" can write", reader->name, reader->role);
-		pg_log_error_detail("The role is a superuser, owns the database, or is a member of \"%s\" or \"pg_write_all_data\".", writer->role);
-		pg_log_error_hint("Name a new role in \"applications.%s.role\".", reader->name);
-		return false;
+		is_powerful |= ctl_writes_to(writer, reader->database) &&
+			ctl_value(ctl_read(primary, IS_POWERFUL, 3, parameters, CTL_OR_EXIT)) != NULL;
 	}
-	return true;
+	if (!is_powerful && relation[0] == '\0')
+		return true;
+	pg_log_error("application \"%s\" is read-only, but its role \"%s\" can write", reader->name, reader->role);
+	if (is_powerful)
+		pg_log_error_detail("It is a superuser, or has the rights of a writer, of the database's owner or of \"pg_write_all_data\".");
+	else
+		pg_log_error_detail("It owns or may change %s.", relation);
+	pg_log_error_hint("Take that right away, or name a new role in \"applications.%s.role\".", reader->name);
+	return false;
+}
+
+/* Connects to another database of the primary.  Returns NULL if there is none, and exits if that fails. */
+static PGconn *
+connect_to(PGconn *primary, const char *database)
+{
+	PGconn	   *connection;
+
+	if (ctl_ask(primary, "SELECT 1 FROM pg_database WHERE datname = $1", database)[0] == '\0')
+		return NULL;
+	connection = ctl_connect_string(ctl_with_option(ctl_primary_conninfo(primary), "dbname", database));
+	ctl_exit_unless(connection != NULL);
+	return connection;
 }
 
 void
@@ -142,17 +169,15 @@ let_read(const CtlApply *apply, PGconn *primary, const CtlApplication *reader)
 {
 	const CtlSpec *spec = apply->bundle.spec;
 	const char *item = psprintf("privileges of role %s", reader->role);
-	PGconn	   *connection;
+	PGconn	   *connection = connect_to(primary, reader->database);
 	bool		has_changed = false;
 
 	/* a dry run has not created the database */
-	if (ctl_ask(primary, "SELECT 1 FROM pg_database WHERE datname = $1", reader->database)[0] == '\0')
+	if (connection == NULL)
 	{
 		(void) ctl_report_change(true, item);
 		return;
 	}
-	connection = ctl_connect_string(ctl_with_option(ctl_primary_conninfo(primary), "dbname", reader->database));
-	ctl_exit_unless(connection != NULL);
 	foreach_application(writer, spec)
 	{
 		const char *roles[] = {reader->role, writer->role};

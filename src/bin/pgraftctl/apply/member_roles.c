@@ -20,13 +20,15 @@
 
 #define MAIN_FILE CTL_DEBIAN_CONFIGURATION "/postgresql.conf"
 
-/* Lists the members that "apply" has made learners.  Only those get their vote back. */
+/* Lists the members that the file or their site can have made learners.  Only those get a vote back. */
 #define OWNED_LEARNERS_KEY "pgraft/apply/learners"
 
 #define HAS_STANDBY_SITES "SELECT 1 WHERE current_setting('pgraft.standby_sites')::bool"
 
 static bool lacks_include(const CtlApply *apply);
 static bool add_include(const CtlApply *apply);
+static bool check_own_site(const CtlApply *apply, PGconn *primary);
+static bool check_first_site(const CtlSpec *spec, PGconn *primary);
 static bool change_vote(const CtlApply *apply, PGconn *primary, const CtlMachine *machine);
 
 bool
@@ -69,9 +71,18 @@ ctl_begin_delay(CtlApply *apply)
 	return ctl_apply_component(apply, CTL_MEMBER);
 }
 
-/* Machines get a new name one after the other.  Meanwhile the primary's standbys would be at another site. */
 bool
 ctl_check_site(const CtlApply *apply, PGconn *primary)
+{
+	return check_own_site(apply, primary) && check_first_site(apply->bundle.spec, primary);
+}
+
+/*
+ * Refuses another site for this member.  Machines get a new name one after the other, and meanwhile the
+ * primary's standbys would be at another site.
+ */
+static bool
+check_own_site(const CtlApply *apply, PGconn *primary)
 {
 	const CtlMachine *self = apply->bundle.self;
 	const char *present = ctl_ask(primary, "SELECT " PGRAFT_SITE_IN_TAGS("tags") " FROM pg_stat_pgraft_ha_members"
@@ -84,6 +95,21 @@ ctl_check_site(const CtlApply *apply, PGconn *primary)
 	pg_log_error("member \"%s\" is at site \"%s\", and cannot move to \"%s\" while the cluster has standby sites",
 				 self->name, present, self->site);
 	pg_log_error_hint("First apply the old sites with \"settings.pgraft.standby_sites = off\", then the new ones, and then turn it on again.");
+	return false;
+}
+
+/* Refuses to introduce standby sites while the primary is at one, which would take all votes at once. */
+static bool
+check_first_site(const CtlSpec *spec, PGconn *primary)
+{
+	const CtlMachine *machine = ctl_find_machine(spec, ctl_ask(primary, "SHOW pgraft.name", NULL));
+
+	if (machine == NULL || machine->site == spec->first_site || !ctl_has_standby_sites(spec) ||
+		ctl_ask(primary, HAS_STANDBY_SITES " OR (SELECT count(*) FROM pgraft_get_nodes()) = 1", NULL)[0] != '\0')
+		return true;
+	pg_log_error("the primary is at site \"%s\", which is to become a standby site", machine->site);
+	pg_log_error_hint("First switch over to a member of site \"%s\", or list site \"%s\" first in the cluster file.",
+					  spec->first_site, machine->site);
 	return false;
 }
 
@@ -115,16 +141,18 @@ void
 ctl_apply_learners(const CtlApply *apply, PGconn *primary)
 {
 	const CtlSpec *spec = apply->bundle.spec;
-	const char *owned = ctl_stored(primary, OWNED_LEARNERS_KEY);
-	const char *all = owned;
+	const char *all = ctl_stored(primary, OWNED_LEARNERS_KEY);
 	const char *remaining = "";
 
 	/* an interrupted run must not forget a learner */
 	for (int i = 0; i < spec->n_machines; i++)
-		if (spec->machines[i].is_learner)
+		if (spec->machines[i].is_learner ||
+			(ctl_has_standby_sites(spec) && spec->machines[i].site != NULL && !spec->machines[i].is_witness))
 			all = ctl_with_item(all, spec->machines[i].name);
 	(void) ctl_store(apply->options, primary, OWNED_LEARNERS_KEY, all);
-	for (char **name = ctl_split_list(all); *name != NULL && !ctl_has_standby_sites(spec); name++)
+	if (ctl_has_standby_sites(spec))
+		return;
+	for (char **name = ctl_split_list(all); *name != NULL; name++)
 	{
 		const CtlMachine *machine = ctl_find_machine(spec, *name);
 

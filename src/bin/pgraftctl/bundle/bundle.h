@@ -167,6 +167,9 @@ extern void ctl_add_mistake(CtlSpec *spec, int line, const char *message, const 
 /* Fills in the machines from the entries, and records the mistakes. */
 extern void ctl_read_machines(CtlSpec *spec);
 
+/* Returns the VRRP router id of the machine's virtual IP, or NULL.  By default it is that IP's last byte. */
+extern const char *ctl_router_id(const CtlSpec *spec, const CtlMachine *machine);
+
 /* Returns whether only the primary's site votes. */
 extern bool ctl_has_standby_sites(const CtlSpec *spec);
 

@@ -12,8 +12,6 @@
  */
 #include "pgraftctl.h"
 
-#include <netinet/in.h>
-
 #include "bundle/plan.h"
 #include "repository/repository.h"
 
@@ -39,7 +37,6 @@ static const char *backup_clients(const CtlSpec *spec);
 static const char *address_entry(const CtlBundle *bundle, const CtlHost *host);
 static const char *quote_for_unit(const char *path);
 static const char *test_options(const CtlSpec *spec);
-static const char *router_id(const CtlBundle *bundle);
 static const char *look_up(const char *name, const void *arg);
 
 static const Source sources[] = {
@@ -154,7 +151,7 @@ template_values(const CtlBundle *bundle, const CtlHost *host)
 	ctl_put_setting(&values, "mounts", psprintf("%s %s", quote_for_unit(host->data_directory), quote_for_unit(wal)));
 	ctl_put_setting(&values, "interface", host->interface);
 	ctl_put_setting(&values, "virtual_ip", address_entry(bundle, host));
-	ctl_put_setting(&values, "router_id", router_id(bundle));
+	ctl_put_setting(&values, "router_id", ctl_router_id(spec, bundle->self));
 	ctl_put_setting(&values, "advert_interval", ctl_spec_get(spec, "proxy.advert_interval"));
 	return values;
 }
@@ -255,36 +252,6 @@ test_options(const CtlSpec *spec)
 	for (const char *at = directory != NULL ? psprintf(" --directory %s", quote_for_unit(directory)) : ""; *at != '\0'; at++)
 		appendPQExpBuffer(options, *at == '$' ? "$%c" : "%c", *at);
 	return options->data;
-}
-
-/*
- * Returns the VRRP router id, or NULL without a virtual IP.  By default it is that address's last byte, so
- * clusters differ.  Sites may share a network segment, so each takes the next id that no earlier line has.
- */
-static const char *
-router_id(const CtlBundle *bundle)
-{
-	const CtlSpec *spec = bundle->spec;
-	const char *given = ctl_spec_get_for(spec, bundle->self, "proxy.router_id");
-	const char *own = ctl_spec_get_for(spec, bundle->self, "proxy.address");
-	bool		is_taken[PG_UINT8_MAX + 1] = {true};
-
-	for (const CtlSpecEntry *entry = spec->entries; given == NULL && entry < spec->entries + spec->n_entries; entry++)
-	{
-		unsigned char bytes[sizeof(struct in6_addr)];
-		int			bits;
-		uint8		id;
-
-		if (entry->kind->type != CTL_SPEC_VIRTUAL_IP || entry->value == NULL ||
-			(bits = ctl_parse_address(pnstrdup(entry->value, strcspn(entry->value, "/")), bytes)) == 0)
-			continue;
-		for (id = bytes[bits / BITS_PER_BYTE - 1]; is_taken[id];)
-			id++;
-		is_taken[id] = true;
-		if (entry->value == own)
-			return psprintf("%d", id);
-	}
-	return given;
 }
 
 static const char *

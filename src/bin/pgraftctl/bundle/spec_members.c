@@ -12,6 +12,8 @@
  */
 #include "pgraftctl.h"
 
+#include <netinet/in.h>
+
 #include "pgraft/site_name.h"
 
 #include "bundle/bundle.h"
@@ -26,6 +28,7 @@ static void read_member_key(CtlSpec *spec, const CtlSpecEntry *entry);
 static void read_site(CtlSpec *spec, const CtlSpecEntry *entry);
 static void check_sites(CtlSpec *spec);
 static void check_virtual_ip(CtlSpec *spec, const CtlSpecEntry *entry);
+static void check_router_ids(CtlSpec *spec);
 static void check_size(CtlSpec *spec);
 static int	compare_machines(const void *a, const void *b);
 
@@ -46,6 +49,7 @@ ctl_read_machines(CtlSpec *spec)
 			check_virtual_ip(spec, entry);
 	}
 	check_sites(spec);
+	check_router_ids(spec);
 	check_size(spec);
 	qsort(spec->machines, spec->n_machines, sizeof(CtlMachine), compare_machines);
 }
@@ -194,6 +198,24 @@ check_virtual_ip(CtlSpec *spec, const CtlSpecEntry *entry)
 							"For one virtual IP in a network that spans the sites, set only \"proxy.address\".");
 }
 
+/* Refuses two virtual IPs with one router id.  If their sites share a segment, only one would be assigned. */
+static void
+check_router_ids(CtlSpec *spec)
+{
+	for (const CtlMachine *a = spec->machines; a < spec->machines + spec->n_machines; a++)
+		for (const CtlMachine *b = spec->machines; b < a; b++)
+		{
+			const char *id = a->is_witness || b->is_witness ? NULL : ctl_router_id(spec, a);
+
+			if (id == NULL || a->site == NULL || b->site == NULL || ctl_router_id(spec, b) == NULL ||
+				strcmp(id, ctl_router_id(spec, b)) != 0 || spec->n_mistakes > 0 ||
+				strcmp(ctl_spec_get_for(spec, a, "proxy.address"), ctl_spec_get_for(spec, b, "proxy.address")) == 0)
+				continue;
+			ctl_add_mistake(spec, 0, psprintf("the virtual IPs of sites \"%s\" and \"%s\" have the same router id %s", b->site, a->site, id),
+							psprintf("Give the newer site another one, as in: sites.%s.proxy.router_id = %d", a->site, ctl_number_of(id) % PG_UINT8_MAX + 1));
+		}
+}
+
 /*
  * Refuses too many voters, none with data, and a single machine: after a rebuild, that could ask nobody
  * whether its cluster exists.
@@ -227,6 +249,19 @@ static int
 compare_machines(const void *a, const void *b)
 {
 	return strcmp(((const CtlMachine *) a)->name, ((const CtlMachine *) b)->name);
+}
+
+const char *
+ctl_router_id(const CtlSpec *spec, const CtlMachine *machine)
+{
+	const char *given = ctl_spec_get_for(spec, machine, "proxy.router_id");
+	const char *address = ctl_spec_get_for(spec, machine, "proxy.address");
+	unsigned char bytes[sizeof(struct in6_addr)];
+	int			bits = address != NULL ? ctl_parse_address(pnstrdup(address, strcspn(address, "/")), bytes) : 0;
+
+	if (bits == 0)
+		return NULL;
+	return given != NULL ? given : psprintf("%d", Max(bytes[bits / BITS_PER_BYTE - 1], 1));
 }
 
 bool

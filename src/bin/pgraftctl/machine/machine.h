@@ -108,10 +108,6 @@ typedef struct CtlApply
 
 typedef bool (*CtlStep) (const CtlApply *apply);
 
-/* Returns whether the local member is new, and has not worked yet. */
-#define ctl_is_joining(apply) \
-	((apply)->facts->database != CTL_DATABASE_MEMBER && !(apply)->facts->has_caught_up)
-
 /* Returns whether the roll call has chosen this machine for a restore. */
 #define ctl_founds_from_backup(apply) \
 	((apply)->facts->database == CTL_DATABASE_FOUNDING && ctl_restores((apply)->intent))
@@ -378,6 +374,9 @@ extern bool ctl_await_cluster(const CtlApply *apply);
 
 /* Returns whether the local server is the primary, a streaming or delayed standby, or a witness. */
 extern bool ctl_member_works(const CtlApply *apply);
+
+/* Returns whether the local member is new, and has not worked yet.  Any user can call it. */
+extern bool ctl_is_joining(const CtlApply *apply);
 
 /* Waits until the local member works, for as long as it makes progress. */
 extern bool ctl_await_own_member(const CtlApply *apply);

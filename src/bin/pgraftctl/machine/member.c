@@ -98,6 +98,16 @@ ctl_await_own_member(const CtlApply *apply)
 	return true;
 }
 
+/* A delay that is still withheld shows that an earlier run has not seen the member work. */
+bool
+ctl_is_joining(const CtlApply *apply)
+{
+	return !apply->facts->has_caught_up &&
+		(apply->facts->database != CTL_DATABASE_MEMBER ||
+		 (!apply->options->check &&
+		  ctl_has_settings(ctl_read_or_empty(CTL_OWN_CONFIGURATION), "recovery_min_apply_delay = '0'")));
+}
+
 bool
 ctl_member_works(const CtlApply *apply)
 {
