@@ -124,7 +124,7 @@ connect_to(PGconn *primary, const char *database)
 
 	if (ctl_ask(primary, "SELECT 1 FROM pg_database WHERE datname = $1", database)[0] == '\0')
 		return NULL;
-	connection = ctl_connect_string(ctl_with_option(ctl_primary_conninfo(primary), "dbname", database));
+	connection = ctl_connect_string(ctl_with_option(psprintf("%s %s", ctl_endpoint_of(primary), ctl_login_of(primary)), "dbname", database));
 	ctl_exit_unless(connection != NULL);
 	return connection;
 }
