@@ -24,10 +24,17 @@ networks() {
 	said 1 '^changed +authentication rules'
 	if said 1 refuse; then exit 1; fi
 
+	for n in $servers; do
+		on 4 "$client; sleep 900 | PGSSLROOTCERT=secrets/members/ca.crt psql -h 10.77.0.$n -p 5432 -c '\\! touch direct$n' -f - >/dev/null 2>&1 & echo \$! >>direct.pids"
+		await 4 "test -e direct$n"
+	done
 	set_networks 10.77.0.64/26
 	snapshot 1 >"$area/before"
 	apply 1 --check
 	said 1 "$named"
+	said 1 'from 10.77.0.4, connected to the primary'
+	said 1 'from 10.77.0.4, connected to the standby at'
+	on 4 'kill $(cat direct.pids)'
 	said 1 '^would change +authentication rules'
 	refused 1 '' "$named"
 	said 1 'Use --yes'

@@ -36,6 +36,10 @@ typedef struct Refusals
 } Refusals;
 
 static Refusals find_refusals(PGconn *primary, const char *old, const char *rules);
+static void ask_standbys(Refusals *refusals, PGconn *primary, const char *rules);
+static void add_rows(Refusals *refusals, const PGresult *rows, const char *server);
+static char *add_line(char *lines, const char *line);
+static bool has_line(const char *lines, const char *line);
 static void print_refusals(Refusals refusals);
 
 void
@@ -77,7 +81,7 @@ ctl_judge_rules(const CtlApply *apply, PGconn *primary, const char *old, const c
 	return CTL_RULES_STOP;
 }
 
-/* Asks the primary, which asks the proxies.  Exits if that fails. */
+/* Asks the members, which ask the proxies.  Exits if the primary fails. */
 static Refusals
 find_refusals(PGconn *primary, const char *old, const char *rules)
 {
@@ -92,21 +96,71 @@ find_refusals(PGconn *primary, const char *old, const char *rules)
 			"The primary is not upgraded, or still needs \"ALTER EXTENSION pgraft UPDATE\".\n";
 	else if (PQresultStatus(rows) != PGRES_TUPLES_OK)
 		exit(ctl_report(primary, rows));
-	for (int row = 0; row < PQntuples(rows); row++)
+	else
 	{
-		const char *proxy = PQgetvalue(rows, row, 0);
-
-		if (PQgetisnull(rows, row, 1))
-			refusals.doubts = psprintf("%sProxy \"%s\" does not list its clients.  After an upgrade, run there: sudo systemctl restart pgraft-proxy\n",
-									   refusals.doubts, proxy);
-		else
-			refusals.clients = psprintf("%srole \"%s\" in database \"%s\" from %s, %s\n", refusals.clients,
-										PQgetvalue(rows, row, 3), PQgetvalue(rows, row, 2),
-										PQgetvalue(rows, row, 1),
-										proxy[0] != '\0' ? psprintf("through proxy \"%s\"", proxy) : "connected to the primary");
+		add_rows(&refusals, rows, "the primary");
+		ask_standbys(&refusals, primary, rules);
 	}
 	PQclear(rows);
 	return refusals;
+}
+
+/* Adds the clients of the standbys.  A failure is only a warning, so that a broken one blocks nothing. */
+static void
+ask_standbys(Refusals *refusals, PGconn *primary, const char *rules)
+{
+	const char *primary_id = ctl_value_or_empty(ctl_read(primary, "SHOW pgraft.node_id", 0, NULL, CTL_OR_EXIT));
+	CtlMember  *members;
+	int			n = ctl_connect_members(primary, &members);
+
+	for (int i = 0; i < n; i++)
+	{
+		PGconn	   *member = members[i].connection;
+
+		if (members[i].answers && strcmp(members[i].id, primary_id) != 0)
+		{
+			PGresult   *rows = ctl_try_query(member, CLIENTS, 1, &rules, CTL_LONG_SECONDS);
+
+			if (PQresultStatus(rows) == PGRES_TUPLES_OK)
+				add_rows(refusals, rows, psprintf("the standby at %s", PQhost(member)));
+			else
+				pg_log_warning("the standby at %s cannot name the clients that the new rules refuse", PQhost(member));
+			PQclear(rows);
+		}
+		PQfinish(member);
+	}
+}
+
+/* Adds a server's answer.  All servers name the same clients of a proxy. */
+static void
+add_rows(Refusals *refusals, const PGresult *rows, const char *server)
+{
+	for (int row = 0; row < PQntuples(rows); row++)
+	{
+		const char *proxy = PQgetvalue(rows, row, 0);
+		const char *way = proxy[0] != '\0' ? psprintf("through proxy \"%s\"", proxy) : psprintf("connected to %s", server);
+
+		if (PQgetisnull(rows, row, 1))
+			refusals->doubts = add_line(refusals->doubts,
+										psprintf("Proxy \"%s\" does not list its clients.  After an upgrade, run there: sudo systemctl restart pgraft-proxy", proxy));
+		else
+			refusals->clients = add_line(refusals->clients,
+										 psprintf("role \"%s\" in database \"%s\" from %s, %s", PQgetvalue(rows, row, 3),
+												  PQgetvalue(rows, row, 2), PQgetvalue(rows, row, 1), way));
+	}
+}
+
+/* Appends a line, unless it is there. */
+static char *
+add_line(char *lines, const char *line)
+{
+	return has_line(lines, line) ? lines : psprintf("%s%s\n", lines, line);
+}
+
+static bool
+has_line(const char *lines, const char *line)
+{
+	return strstr(psprintf("\n%s", lines), psprintf("\n%s\n", line)) != NULL;
 }
 
 static void
