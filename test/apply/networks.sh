@@ -53,6 +53,7 @@ networks() {
 
 	apply_at_terminal y
 	said 1 "$named"
+	as_root 1 "test \$(grep -c '$named' said) = 1"
 	for n in $servers; do
 		is_refused "10.77.0.$n" 6432 'login rejected'
 		is_refused "10.77.0.$n" 6433 'login rejected'

@@ -51,6 +51,7 @@ ctl_look_for_refusals(const CtlApply *apply, PGconn *primary, const char *old, c
 		return;
 	refusals = find_refusals(primary, old, rules);
 	apply->facts->has_named_refusals = refusals.clients[0] != '\0';
+	strlcpy(apply->facts->named_refusals, refusals.clients, sizeof(apply->facts->named_refusals));
 	if (apply->facts->has_named_refusals)
 		print_refusals(refusals);
 }
@@ -66,11 +67,18 @@ ctl_confirm_refusals(const CtlApply *apply)
 CtlRulesVerdict
 ctl_judge_rules(const CtlApply *apply, PGconn *primary, const char *old, const char *rules)
 {
-	Refusals	refusals;
+	Refusals	refusals = find_refusals(primary, old, rules);
 
 	if (apply->facts->may_refuse)
+	{
+		Refusals	unnamed = {"", refusals.doubts};
+
+		for (const char *line; refusals.clients[0] != '\0';)
+			if (!has_line(apply->facts->named_refusals, line = strsep(&refusals.clients, "\n")))
+				unnamed.clients = add_line(unnamed.clients, line);
+		print_refusals(unnamed);
 		return CTL_RULES_APPLY;
-	refusals = find_refusals(primary, old, rules);
+	}
 	print_refusals(refusals);
 	if (refusals.clients[0] == '\0')
 		return refusals.doubts[0] == '\0' || apply->options->yes ? CTL_RULES_APPLY : CTL_RULES_WAIT;

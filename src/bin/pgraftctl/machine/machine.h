@@ -78,6 +78,7 @@ typedef struct CtlFacts
 	bool		is_tuned;		/* the member has settings for its size */
 	bool		would_restart;	/* a dry run has found such a setting */
 	bool		has_named_refusals; /* clients that the new rules refuse */
+	char		named_refusals[8192];	/* their lines, as far as they fit */
 	bool		may_refuse;		/* the user has agreed to that */
 	CtlAdoption adoption;
 	bool		had_password;	/* the superuser, before the adoption */
