@@ -106,11 +106,13 @@ static void
 list_settings(const CtlApply *apply, PGconn *connection)
 {
 	const char *saved = ctl_saved_text(apply, CTL_SAVED_SETTINGS);
-	PGresult   *rows = ctl_try_query(connection, PRESENT_SETTINGS, 0, NULL, CTL_LONG_SECONDS);
+	PGresult   *rows = saved[0] != '\0' ?
+		ctl_try_query(connection, PRESENT_SETTINGS, 0, NULL, CTL_LONG_SECONDS) : NULL;
 	CtlSettings changes = {0};
 
 	if (PQresultStatus(rows) != PGRES_TUPLES_OK)
-		(void) ctl_report_item(CTL_ITEM_SKIPPED, "later settings", "unknown, because the server does not answer");
+		(void) ctl_report_item(CTL_ITEM_SKIPPED, "later settings", saved[0] != '\0' ?
+							   "unknown, because the server does not answer" : "unknown, because the adoption has not recorded them");
 	for (int i = 0; i < PQntuples(rows); i++)
 	{
 		const char *name = PQgetvalue(rows, i, 0);

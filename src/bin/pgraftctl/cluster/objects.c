@@ -47,11 +47,13 @@
 	"SELECT pg_catalog.string_agg(pg_catalog.format('ALTER EVENT TRIGGER %I DISABLE;', evtname), ' ')" \
 	" FROM pg_catalog.pg_event_trigger WHERE evtenabled IN ('A', 'R') AND pg_catalog.current_setting('event_triggers', true) IS NULL"
 
+/* A setting that this server lacks must not keep the others from taking effect. */
 const char	ctl_before_password[] =
 "SELECT set_config(name, value, false) FROM (VALUES ('log_statement', 'none'),"
 " ('log_min_duration_statement', '-1'), ('log_min_duration_sample', '-1'), ('log_transaction_sample_rate', '0'),"
 " ('log_min_error_statement', 'panic'), ('pg_stat_statements.track_utility', 'off'),"
-" ('credcheck.encrypted_password_allowed', 'on')) s (name, value)";
+" ('credcheck.encrypted_password_allowed', 'on')) s (name, value)"
+" JOIN pg_catalog.pg_settings USING (name) WHERE context IN ('user', 'superuser')";
 
 /* Once, in the first member's database; every clone has it. */
 static const char *const preparation[] = {
