@@ -268,7 +268,7 @@ ansible_failed_update() {
 	on 1 'if pgraftctl status | grep maintenance; then exit 1; fi; test -z "$(pgraftctl kv ls pgraft/update)"'
 }
 
-# A standby site with a delayed member.  Each site has its own virtual IP.
+# A standby site with a delayed member, and a member that commits do not wait for.  Each site has its own virtual IP.
 ansible_sites() {
 	local n
 
@@ -277,16 +277,21 @@ ansible_sites() {
 	admit_workstation 5 6
 	make_sites_network
 	describe_sites
-	on 4 'sed -i s,10.77.0.0/24,10.1.0.0/16, shop.conf; echo members.db6.settings.recovery_min_apply_delay = 20s >>shop.conf'
+	on 4 'sed -i s,10.77.0.0/24,10.1.0.0/16, shop.conf
+		printf "members.%s\n" db6.settings.recovery_min_apply_delay=1h db3.settings.pgraft.primary_candidate=off >>shop.conf'
 	playbook apply '-e pgraft_create=true'
 	on 4 'cp secrets/proxies/ca.crt first-ca.crt'
 	await_site east 3
 	playbook apply
 	recaps_no_change
+	await 1 "psql -Atc \"SELECT synchronous FROM pgraft_ha_members() WHERE name = 'db3'\" | grep -x f"
 	begin_watching
 	playbook update
 	judge_update 10.77.0.100 10.88.0.101
 	[ "$(grep -o . <<<"$rebooted" | sort | xargs)" = "$servers" ]
+
+	# db6 streams again only when its delay has passed
+	on 6 'pgraftctl status | grep no_wal_delayed; psql -c "ALTER SYSTEM SET recovery_min_apply_delay = 0" -c "SELECT pg_reload_conf()"'
 	await_site east 3
 	remove_sites_network
 }

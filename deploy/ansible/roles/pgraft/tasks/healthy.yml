@@ -7,29 +7,28 @@
 
 - name: Require a healthy cluster
   vars:
-    pgraft_status: "{{ (pgraft_probe.stdout | from_json).status }}"
-    pgraft_standbys: "{{ pgraft_status.members | selectattr('Role', 'eq', 'standby') }}"
-    # The summary folds each effect into its cause.  A server of release 1.6 has none.
-    pgraft_findings: >-
-      {{ (pgraft_status.summary.causes if pgraft_status.summary | default(none) else pgraft_status.problems)
-         | rejectattr('code', 'in', pgraft_harmless + pgraft_accepted) }}
     pgraft_accepted: "{{ pgraft_accept.split(',') | map('trim') if pgraft_accept is string else pgraft_accept }}"
     pgraft_obstacles: |-
       {% if pgraft_probe.rc | default(1) != 0 %}
       {{ pgraft_probe.stderr | default(pgraft_probe.msg, true) }}
       {% else %}
-      {%   for finding in pgraft_findings %}
+      {%   set seen = pgraft_probe.stdout | from_json %}
+      {%   set delayed = seen.findings | selectattr('code', 'eq', 'delayed') | map(attribute='node_id') | list %}
+      {%   set excused = seen.findings | selectattr('node_id', 'in', delayed) | selectattr('code', 'in', pgraft_effects_of_delay) | list %}
+      {%   set excused_codes = excused | map(attribute='code') | list %}
+      {%   set others = seen.findings | reject('in', excused) | list %}
+      {#   The summary folds each effect into its cause, and merges members.  A server of release 1.6 has none. #}
+      {%   set causes = seen.status.summary.causes if seen.status.summary | default(none) else others %}
+      {%   set unfolded = excused_codes + causes | selectattr('code', 'in', excused_codes) | map(attribute='effects', default=[]) | flatten %}
+      {%   set findings = causes | rejectattr('code', 'in', unfolded) | list + others | selectattr('code', 'in', unfolded) | list %}
+      {%   for finding in findings | rejectattr('code', 'in', pgraft_harmless + pgraft_accepted) %}
       {{ finding.status }}: {{ finding.detail }} [{{ finding.code }}] {{ finding.hint or '' }}
       {%   endfor %}
-      {%   for member in pgraft_status.members %}
-      {%     set tags = (member.Tags | default('', true)).split(', ') %}
-      {%     if 'maintenance' in tags and member.Name != pgraft_turn %}
+      {%   for member in seen.status.members %}
+      {%     if 'maintenance' in (member.Tags | default('', true)).split(', ') and member.Name != pgraft_turn %}
       {{ member.Name }} is in maintenance. To end that, run: pgraftctl maintenance {{ member.Name }} off
-      {%     elif member.Role == 'standby' and member.State != 'streaming' %}
+      {%     elif member.Role == 'standby' and member.State != 'streaming' and (member.Member not in delayed or member.State == 'unreachable') %}
       {{ member.Name }} does not stream. Its state is "{{ member.State }}".
-      {%     elif member.Role == 'standby' and not member.Sync and pgraft_standbys | selectattr('Sync') | list
-                  and not tags | intersect(['nosync', 'delayed', 'maintenance']) %}
-      {{ member.Name }} does not confirm commits yet.
       {%     endif %}
       {%   endfor %}
       {% endif %}

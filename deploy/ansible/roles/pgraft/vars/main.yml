@@ -23,6 +23,10 @@ pgraft_progress_key: pgraft/update
 # Who is in maintenance is checked separately.
 pgraft_harmless: [maintenance, restart, restart_pending, delayed, session_state, local_default]
 
+# Nor do these, if they are about a delayed standby.  After its reboot and after a switchover, it asks for WAL only
+# once it has replayed what it has.
+pgraft_effects_of_delay: [not_streaming, no_wal_delayed, receive_lag, behind, slow_failover]
+
 # The members that are due for an update.  An unfinished turn comes first, and the primary last, so it moves once.
 # Before the primary come the holders of virtual IPs.  So an address moves at most to the primary, and away again.
 pgraft_order: >-
