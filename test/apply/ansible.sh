@@ -223,7 +223,16 @@ ansible_update() {
 	on 1 'pgraftctl maintenance '$((primary % 3 + 1))' off'
 	on 4 'echo db3 ansible_host=10.77.0.1 >mistaken'
 	playbook_fails update '-i mistaken' 'Correct the inventory'
+
+	# strict mode needs a standby to spare, or the user's consent
+	on 1 'pgraftctl config set --yes pgraft.synchronous_mode=strict pgraft.synchronous_standbys=2'
+	servers='1 2 3' everywhere 'SELECT sync_mode, sync_standbys FROM pg_stat_pgraft_ha' 'strict|2'
+	playbook_fails update '' "commits would wait while db$holder reboots"
+	playbook update '--check -e pgraft_accept=commits_wait'
+	on 1 'pgraftctl config set --yes --reset pgraft.synchronous_standbys'
+	servers='1 2 3' everywhere 'SELECT sync_mode, sync_standbys FROM pg_stat_pgraft_ha' 'strict|1'
 	playbook update --check
+	on 1 'pgraftctl config set --yes --reset pgraft.synchronous_mode'
 	played "db$holder, db$primary\""
 	boot_ids | diff "$area/before" -
 	[ "$(sample_versions)" = 1111 ]

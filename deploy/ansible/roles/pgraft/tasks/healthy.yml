@@ -1,5 +1,5 @@
 # Waits up to pgraft_patience seconds until each machine works and finds the cluster healthy, and sets pgraft_seen.
-# Only the member pgraft_turn may be in maintenance.
+# Only the member pgraft_turn may be in maintenance.  Commits must be able to do without each member in pgraft_to_reboot.
 ---
 - name: Set the time limit
   ansible.builtin.set_fact:
@@ -31,6 +31,15 @@
       {{ member.Name }} does not stream. Its state is "{{ member.State }}".
       {%     endif %}
       {%   endfor %}
+      {%   if seen.ha.sync_mode == 'strict' and 'commits_wait' not in pgraft_accepted %}
+      {%     set able = [] %}
+      {%     for member in seen.status.members if member.Role == 'standby' and member.State == 'streaming' %}
+      {%       set _ = able.append(member) if member.Sync or 'nosync' not in (member.Tags | default('', true)).split(', ') else none %}
+      {%     endfor %}
+      {%     for member in able if member.Sync and member.Name in pgraft_to_reboot | default([]) and able | length <= seen.ha.sync_standbys %}
+      In strict mode, commits would wait while {{ member.Name }} reboots. To accept that, give the playbook: -e pgraft_accept=commits_wait
+      {%     endfor %}
+      {%   endif %}
       {% endif %}
   block:
     - name: Wait until the cluster is healthy

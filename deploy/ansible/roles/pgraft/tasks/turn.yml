@@ -27,6 +27,7 @@
 - name: Check the cluster before the reboot
   ansible.builtin.import_tasks: healthy.yml
   vars:
+    pgraft_to_reboot: ["{{ pgraft_turn }}"]
     pgraft_consequence: The cluster is not healthy, so {{ pgraft_turn }} was not rebooted. Repair it, and run the playbook again.
 
 - name: Check that it is still this run's turn

@@ -31,6 +31,7 @@
       ansible.builtin.import_tasks: healthy.yml
       vars:
         pgraft_patience: "{{ [pgraft_timeout | int, 10 if pgraft_turn == '' else 120] | min }}"
+        pgraft_to_reboot: "{{ pgraft_names_in_play }}"
         pgraft_consequence: The cluster is not healthy, so no machine was updated.
 
     - name: Check that the progress was readable  # noqa: run-once[task]
