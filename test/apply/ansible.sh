@@ -161,6 +161,16 @@ ansible_changes() {
 
 	on 4 'echo settings.work_mem = 7MB >>shop.conf'
 	{ for n in $servers; do snapshot "$n"; done; secrets_state; } >"$area/before"
+
+	# Ctrl-C comes while a dry run has its copy of the secrets
+	as_root 4 'printf "#!/bin/sh\n%s\n" "[ \$1 = bundle ] || exec $(command -v pgraftctl) \"\$@\"; touch /tmp/bundling; sleep 600" |
+		install /dev/stdin /usr/local/bin/pgraftctl'
+	begin_playbook apply --check
+	await 4 'test -e /tmp/bundling; ls /tmp/pgraft-check.*/application.password'
+	interrupt_playbook 'TASK .*Run pgraftctl bundle'
+	await 4 'test -z "$(find /tmp -maxdepth 1 -name "pgraft-check.*")"'
+	as_root 4 'rm /usr/local/bin/pgraftctl'
+
 	playbook apply '--check -e pgraft_renew=true'
 	played 'settings: work_mem|"settings"'
 	{ for n in $servers; do snapshot "$n"; done; secrets_state; } | diff "$area/before" -

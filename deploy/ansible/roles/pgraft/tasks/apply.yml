@@ -7,7 +7,7 @@
       {{ ['sh', '-c', lookup('ansible.builtin.file', 'start-apply'), 'start-apply', pgraft_program]
          + pgraft_pass + pgraft_common_options
          + (['--yes'] if pgraft_yes | bool else []) + (['--check'] if ansible_check_mode else []) }}
-    stdin: "{{ (pgraft_bundles.results | selectattr('item.name', 'eq', pgraft_name) | first).content }}"
+    stdin: "{{ (pgraft_bundled.stdout | from_json).bundles[pgraft_name] }}"
     expand_argument_vars: false
   register: pgraft_started
   changed_when: false
