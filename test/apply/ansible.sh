@@ -247,8 +247,16 @@ ansible_update() {
 	boot_ids | diff "$area/before" -
 	[ "$(sample_versions)" = 1111 ]
 
+	# the holder's pgraftctl takes no reason, like that of release 1.6
+	as_root "$holder" 'printf "#!/bin/sh\nreal=%s\n%s\n" "$(command -v pgraftctl)" "case \"\$*\" in
+		maintenance*--reason*) exit 2 ;; maintenance*--help) \$real \"\$@\" | sed s/--reason// ;; *) exec \$real \"\$@\" ;; esac" |
+		install /dev/stdin /usr/local/bin/pgraftctl'
+	on "$holder" 'if pgraftctl maintenance --help | grep -e --reason; then exit 1; fi'
+
 	begin_watching
-	playbook update
+	playbook update '-e pgraft_reason=patchday'
+	as_root "$holder" 'rm /usr/local/bin/pgraftctl'
+	on 1 'pgraftctl history --actions | grep patchday'
 	judge_update 10.77.0.100
 	[ "$rebooted" = "$((primary % 3 + 1))5$holder$primary" ]
 	[ "$(sample_versions)" = 2222 ]

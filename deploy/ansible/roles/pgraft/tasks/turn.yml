@@ -11,7 +11,7 @@
 
 - name: Begin the maintenance of {{ pgraft_turn }}
   ansible.builtin.command:
-    argv: "{{ pgraft_as_postgres + ['maintenance', pgraft_name, 'on'] + pgraft_common_options }}"
+    argv: "{{ pgraft_as_postgres + ['maintenance', pgraft_name, 'on'] + pgraft_maintenance_options }}"
     chdir: /
     expand_argument_vars: false
   when: pgraft_name == pgraft_turn and pgraft_seen.self.role != 'witness'
@@ -46,7 +46,7 @@
 
 - name: End the maintenance of {{ pgraft_turn }}
   ansible.builtin.command:
-    argv: "{{ pgraft_as_postgres + ['maintenance', pgraft_name, 'off'] + pgraft_common_options }}"
+    argv: "{{ pgraft_as_postgres + ['maintenance', pgraft_name, 'off'] + pgraft_maintenance_options }}"
     chdir: /
     expand_argument_vars: false
   when: pgraft_name == pgraft_turn and pgraft_seen.self.role != 'witness'

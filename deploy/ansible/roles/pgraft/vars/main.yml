@@ -6,6 +6,7 @@ pgraft_secrets_path: "{{ ['.' | realpath, pgraft_secrets | expanduser] | path_jo
 pgraft_cluster: "{{ pgraft_listing.stdout | from_json }}"
 pgraft_names_in_play: "{{ ansible_play_hosts | map('extract', hostvars, 'pgraft_name') }}"
 pgraft_common_options: "{{ ['--timeout=' ~ pgraft_timeout] + (['--reason=' ~ pgraft_reason] if pgraft_reason != '' else []) }}"
+pgraft_maintenance_options: "{{ pgraft_common_options if pgraft_seen.takes_reason else ['--timeout=' ~ pgraft_timeout] }}"
 pgraft_as_postgres: [runuser, -u, postgres, --, "{{ pgraft_program }}"]
 
 # The messages of "pgraftctl apply", which has written those with a level as JSON
