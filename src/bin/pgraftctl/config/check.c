@@ -20,6 +20,7 @@
 #include "pgraft/version.h"
 
 #include "config/config.h"
+#include "datadir/datadir.h"
 
 static void run(PGconn *connection, const CtlOptions *options);
 static void name_witnesses(PGconn *connection);
@@ -30,7 +31,8 @@ static char *add_shared_rules(PGconn *connection, char *sql, const CtlMember *me
 
 /*
  * By kind, then by name.  Of a setting that a session of pgraftctl has changed, the value that
- * other sessions begin with counts.  Where pgraft has raised a value, it is null.
+ * other sessions begin with counts.  A value is null if pgraft has raised it, if the cluster file gives it to
+ * this member alone, or if it follows from shared_buffers.
  */
 static const char *const facts_query =
 "SELECT json_build_object('id', current_setting('pgraft.node_id')::int, 'primary', pgraft_is_primary(),"
@@ -39,7 +41,8 @@ static const char *const facts_query =
 " WHERE check_name = 'fitness' AND node_id = current_setting('pgraft.node_id')::int),"
 " 'facts', (SELECT coalesce(jsonb_object_agg(kind, items), '{}')"
 " FROM (SELECT kind, jsonb_object_agg(name, value) AS items FROM file GROUP BY kind) kinds) || jsonb_build_object("
-"'setting', (SELECT json_object_agg(name, CASE WHEN source = 'override' THEN NULL"
+"'setting', (SELECT json_object_agg(name, CASE WHEN source = 'override' OR sourcefile LIKE '%/" CTL_OVERRIDES_FILE "'"
+" OR (name = 'wal_buffers' AND source = 'default') THEN NULL"
 " WHEN setting = reset_val THEN current_setting(name) ELSE reset_val END)"
 " FROM pg_settings WHERE pgraft_setting_owner(name) = 'common' AND context <> 'internal'"
 " AND name NOT LIKE 'transaction\\_%'),"

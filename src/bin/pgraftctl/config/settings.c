@@ -33,6 +33,7 @@
 #include "conf/conf.h"
 #include "config/config.h"
 #include "control/control.h"
+#include "datadir/datadir.h"
 
 /* Columns of find_own_values() */
 typedef enum OwnStatement
@@ -499,7 +500,9 @@ report_later_lines(const CtlMember *member, const CtlSettings *changes)
 	for (i = 0; i < PQntuples(own); i++)
 		pg_log_warning("member %s keeps the value of %s from line %s of \"%s\"", member->id,
 					   PQgetvalue(own, i, 0), PQgetvalue(own, i, 1), PQgetvalue(own, i, 2));
-	if (i > 0)
+	if (i > 0 && strstr(PQgetvalue(own, i - 1, 2), "/" CTL_OVERRIDES_FILE) != NULL)
+		pg_log_warning_hint("The cluster file gives that member its own value, in \"members.MEMBER.settings.%s\".", PQgetvalue(own, i - 1, 0));
+	else if (i > 0)
 		pg_log_warning_hint("Remove the line, and run \"pg_ctl reload\" on that member.");
 	PQclear(own);
 	return i > 0;
