@@ -64,6 +64,11 @@ grow_members() {
 	await_value 5 recovery_min_apply_delay 1h
 	await_role db5 learner
 
+	bundle 'sed -i s/=16MB/=24MB/ shop.conf'
+	apply 5 --check
+	said 5 '^pending +restart of the members'
+	bundle 'sed -i s/=24MB/=16MB/ shop.conf'
+
 	bundle 'sed -i "/^members.db2.settings/d; /delay/d; s/db5.learner/db3.learner/" shop.conf'
 	apply_all
 	await_role db5 voter

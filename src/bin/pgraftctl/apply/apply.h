@@ -82,6 +82,9 @@ extern bool ctl_include_own_settings(const CtlApply *apply);
 /* Gives a new member that has caught up its delay.  It runs as root, too. */
 extern bool ctl_begin_delay(CtlApply *apply);
 
+/* Returns the member's own settings that differ from its present file, without values. */
+extern CtlSettings ctl_changed_own_settings(const CtlApply *apply);
+
 /* Checks that the bundle does not move this member to another site while sites decide the votes. */
 extern bool ctl_check_site(const CtlApply *apply, PGconn *primary);
 

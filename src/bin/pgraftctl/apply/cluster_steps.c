@@ -130,12 +130,14 @@ apply_settings(const CtlApply *apply, PGconn *primary)
 	const char *owned = ctl_stored(primary, CTL_OWNED_SETTINGS_KEY);
 	const char *wanted = ctl_setting_names(&shared.settings);
 	CtlSettings changes = ctl_find_setting_changes(&shared, primary, owned);
+	CtlSettings own = ctl_changed_own_settings(apply);
 	CtlSettings postponed = ctl_postpone_unloaded(&shared, primary, &changes);
 
 	if (postponed.n > 0)
 		(void) ctl_report_item(CTL_ITEM_PENDING, "settings of new libraries",
 							   psprintf("%s; apply the bundle again after the restart", ctl_setting_names(&postponed)));
-	apply->facts->would_restart = apply->options->check && require_restart(primary, &changes);
+	apply->facts->would_restart = apply->options->check &&
+		(require_restart(primary, &changes) || require_restart(primary, &own));
 
 	/* an interrupted run must not forget a name that it has set */
 	if (changes.n > 0)

@@ -71,6 +71,23 @@ ctl_begin_delay(CtlApply *apply)
 	return ctl_apply_component(apply, CTL_MEMBER);
 }
 
+CtlSettings
+ctl_changed_own_settings(const CtlApply *apply)
+{
+	const char *present = ctl_read_or_empty(CTL_OWN_CONFIGURATION);
+	CtlSettings wanted = ctl_own_settings(&apply->bundle);
+	CtlSettings changed = {0};
+	CtlConfLine line = {0};
+
+	for (int i = 0; i < wanted.n && apply->facts->database == CTL_DATABASE_MEMBER; i++)
+		if (!ctl_has_settings(present, ctl_conf_entry(wanted.names[i], wanted.values[i])))
+			ctl_put_setting(&changed, wanted.names[i], NULL);
+	while (ctl_conf_next(present, &line))
+		if (line.name != NULL && ctl_find_setting(&wanted, ctl_conf_name(&line)) < 0)
+			ctl_put_setting(&changed, ctl_conf_name(&line), NULL);
+	return changed;
+}
+
 bool
 ctl_check_site(const CtlApply *apply, PGconn *primary)
 {

@@ -22,7 +22,7 @@ static void warn_of_standby_option(const CtlSpec *spec);
 static void check_setting(CtlSpec *spec, const CtlSpecEntry *entry);
 static bool must_be_shared(const CtlSpec *spec, const CtlSpecEntry *entry, const CtlConfLine *line);
 static const char *explain_refusal(const char *name, const char *value);
-static void check_pgraft_name(CtlSpec *spec, int line, const char *name);
+static bool check_pgraft_name(CtlSpec *spec, int line, const char *name);
 static bool is_refused(const char *name, const char *configuration);
 static const char *suggest_setting(const char *name);
 
@@ -90,12 +90,12 @@ check_setting(CtlSpec *spec, const CtlSpecEntry *entry)
 	else if (owner == PGRAFT_SETTING_MEMBER && entry->subject == NULL)
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" cannot be set here, because each member has its own value", name),
 						psprintf("Use \"members.NAME.settings.%s\".", name));
+	else if (ctl_conf_is(&line, "pgraft.*") && !check_pgraft_name(spec, entry->line, name))
+		return;
 	else if (must_be_shared(spec, entry, &line))
 		ctl_add_mistake(spec, entry->line, psprintf("\"%s\" must have the same value on all members", name),
 						psprintf("Use \"settings.%s\".", name));
-	else if (ctl_conf_is(&line, "pgraft.*"))
-		check_pgraft_name(spec, entry->line, name);
-	else if (ctl_conf_is_any(&line, locales) || !is_refused("port", text))
+	else if (ctl_conf_is(&line, "pgraft.*") || ctl_conf_is_any(&line, locales) || !is_refused("port", text))
 		return;
 	else if (is_refused(name, ""))
 		ctl_add_mistake(spec, entry->line, psprintf("PostgreSQL " PG_MAJORVERSION " has no setting \"%s\"", name),
@@ -148,16 +148,17 @@ must_be_shared(const CtlSpec *spec, const CtlSpecEntry *entry, const CtlConfLine
 		(ctl_conf_is(line, "pgraft.*") && pgraft_setting_owner(ctl_setting_of(entry), NULL) == PGRAFT_SETTING_COMMON);
 }
 
-/* Records a mistake unless pgraft has a setting of that name. */
-static void
+/* Returns whether pgraft has a setting of that name, and records a mistake if not. */
+static bool
 check_pgraft_name(CtlSpec *spec, int line, const char *name)
 {
 	const char *names[CTL_MAX_SETTINGS + 1] = {NULL};
 
 	for (size_t i = 0; (names[i] = pgraft_listed_setting(i)) != NULL; i++)
 		if (pg_strcasecmp(names[i], name) == 0)
-			return;
+			return true;
 	ctl_add_mistake(spec, line, psprintf("pgraft has no setting \"%s\"", name), ctl_suggest_setting(names, name));
+	return false;
 }
 
 /* Returns whether PostgreSQL is installed, and refuses to show a setting with this configuration. */

@@ -182,7 +182,8 @@ ctl_suggest_spec_key(const char *name)
 	if (pg_strncasecmp(name, "backup.s3.key", strlen("backup.s3.key")) == 0)
 		return "Put \"repo1-s3-key=...\" and \"repo1-s3-key-secret=...\" into \"backup.secrets\" in the secrets directory.";
 	if (pg_strcasecmp(dot != NULL ? dot + 1 : name, "password") == 0)
-		return "Passwords are files in the secrets directory, such as \"application.password\".";
+		return psprintf("Passwords are files in the secrets directory, such as \"application.%s%spassword\".",
+						first_dot != dot ? subject : "", first_dot != dot ? "." : "");
 	for (size_t i = 0; i < lengthof(keys); i++)
 		names[i] = psprintf("%s%s", ctl_key_of(keys[i].name, subject), is_prefix(keys[i].name) && dot != NULL ? dot + 1 : "");
 	if (pg_strncasecmp(name, "members.", strlen("members.")) == 0)
