@@ -77,6 +77,7 @@ grow_members() {
 	bundle 'sed -i "/^members[.]/d; s/db5=10.77.0.5, //" shop.conf'
 	servers="1 2 3" apply_all
 	on 2 'pgraftctl remove --yes db5'
+	as_root 5 'systemctl stop pgraft-proxy'
 	servers="1 2 3"
 	await_role db3 voter
 }
