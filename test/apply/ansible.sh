@@ -204,8 +204,8 @@ ansible_changes() {
 	on 4 'kill -INT $(cat client.pid) || true'
 
 	# the others get the change, but do not restart
-	as_root 3 'systemctl stop ssh; loginctl terminate-user admin || true'
-	on 4 'cp good.conf shop.conf; echo settings.max_files_per_process = 900 >>shop.conf'
+	as_root 3 'systemctl stop ssh'
+	on 4 'rm -f .ansible/cp/*; cp good.conf shop.conf; echo settings.max_files_per_process = 900 >>shop.conf'
 	for n in $servers; do processes "$n"; done >"$area/before"
 	playbook_fails apply '-e pgraft_restart=true' '^db3 .* unreachable=1'
 	everywhere "SELECT pending_restart FROM pg_settings WHERE name = 'max_files_per_process'" t
@@ -252,6 +252,11 @@ ansible_update() {
 		maintenance*--reason*) exit 2 ;; maintenance*--help) \$real \"\$@\" | sed s/--reason// ;; *) exec \$real \"\$@\" ;; esac" |
 		install /dev/stdin /usr/local/bin/pgraftctl'
 	on "$holder" 'if pgraftctl maintenance --help | grep -e --reason; then exit 1; fi'
+
+	# while the first machine gets its packages, somebody else stores the progress
+	offer_package $((primary % 3 + 1)) 2 "cd /; runuser -u postgres -- sh -c 'pgraftctl kv put pgraft/update \"\$(pgraftctl kv get pgraft/update)\"'"
+	playbook_fails update '' 'Another run of this playbook has taken the update over'
+	[ -z "$rebooted" ]
 
 	begin_watching
 	playbook update '-e pgraft_reason=patchday'
@@ -335,6 +340,12 @@ ansible_adoption() {
 	everywhere 'TABLE mine' 42
 	playbook apply '-e pgraft_adopt=db2'
 	recaps_no_change
+
+	# a playbook of one's own, with the inventory's hosts
+	on 4 'echo "[{hosts: all, gather_facts: false, roles: [{role: pgraft, pgraft_file: shop.conf}]}]" >own.yml
+		echo settings.work_mem = 9MB >>shop.conf
+		LC_ALL=C.UTF-8 ANSIBLE_ROLES_PATH=/usr/share/pgraft/ansible/roles ansible-playbook -i hosts own.yml >own.log 2>&1 || { cat own.log; exit 1; }'
+	everywhere 'SHOW work_mem' 9MB
 }
 
 ansible() {

@@ -155,7 +155,7 @@ $install_deb$proxy
 test -z "\$(command -v make gcc)"
 prefix=/usr
 $on_the_path
-test -f /lib/systemd/system/pgraft@.service -a -f /usr/share/pgraft/prometheus/pgraft.rules.yml
+test -f /lib/systemd/system/pgraft@.service -a -f /usr/share/pgraft/prometheus/pgraft.rules.yml -a -f /usr/share/ansible/roles/pgraft/tasks/main.yml
 SH
 	follow_tutorial($machine);
 	return ok($machine->build(<<'SH'), 'apt-get purge leaves no file');
