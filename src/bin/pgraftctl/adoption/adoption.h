@@ -40,6 +40,9 @@ extern CtlSurvey ctl_survey_server(PGconn *connection);
 	" WHEN 'ssl_ecdh_curve' THEN coalesce((SELECT name FROM pg_settings WHERE name = 'ssl_groups'), 'ssl_ecdh_curve')" \
 	" ELSE lower(name) END AS name, setting, sourcefile, sourceline FROM pg_file_settings WHERE name IS NOT NULL ORDER BY 1, seqno DESC)"
 
+/* Connects to the database "postgres" of a server that need not be a member.  Returns NULL after an error message. */
+extern PGconn *ctl_connect_to_postgres(const char *data_directory);
+
 /* ---- used_paths.c ---- */
 
 /* Returns whether the value of a setting is a shell command. */
@@ -93,9 +96,6 @@ extern char *ctl_adopted_limits(const CtlSpec *spec);
 extern bool ctl_give_precedence(const CtlApply *apply);
 
 /* ---- adoption_steps.c ---- */
-
-/* Connects to the database "postgres" of a server that need not be a member.  Returns NULL after an error message. */
-extern PGconn *ctl_connect_to_postgres(const char *data_directory);
 
 /* Returns the words of "pgraftctl adopt" for this machine, with these certificates and one more option. */
 extern char **ctl_adopt_command(const CtlApply *apply, const char *certificates, const char *option);

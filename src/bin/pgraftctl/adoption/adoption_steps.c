@@ -55,16 +55,6 @@ static bool await_primary(const CtlApply *apply);
 static bool complete_server(const CtlApply *apply);
 static bool remove_own_rules(PGconn *connection);
 
-PGconn *
-ctl_connect_to_postgres(const char *data_directory)
-{
-	if (ctl_server_is_running(data_directory))
-		return ctl_connect_string(ctl_with_option(ctl_own_endpoint(data_directory), "dbname", "postgres"));
-	pg_log_error("the server in \"%s\" is not running", data_directory);
-	pg_log_error_hint("Run: sudo systemctl start " CTL_DEBIAN_UNIT);
-	return NULL;
-}
-
 char	  **
 ctl_adopt_command(const CtlApply *apply, const char *certificates, const char *option)
 {

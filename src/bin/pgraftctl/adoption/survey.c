@@ -24,6 +24,7 @@
 #include "adoption/adoption.h"
 #include "cluster/cluster.h"
 #include "provision/provision.h"
+#include "server/server.h"
 
 /* A new Debian cluster has lines for these, so the default of a server without one must be shared, too. */
 #define OF_NEW_CLUSTERS \
@@ -295,4 +296,14 @@ warn_of(PGconn *connection, const char *sql, const char *what, const char *hint)
 		return;
 	pg_log_warning("%s: %.1000s", what, names);
 	pg_log_warning_hint("%s", hint);
+}
+
+PGconn *
+ctl_connect_to_postgres(const char *data_directory)
+{
+	if (ctl_server_is_running(data_directory))
+		return ctl_connect_string(ctl_with_option(ctl_own_endpoint(data_directory), "dbname", "postgres"));
+	pg_log_error("the server in \"%s\" is not running", data_directory);
+	pg_log_error_hint("Run: sudo systemctl start " CTL_DEBIAN_UNIT);
+	return NULL;
 }

@@ -34,7 +34,7 @@ char *
 ctl_list_clients(void)
 {
 	PQExpBuffer text = createPQExpBuffer();
-	char	  **entries = NULL;
+	char	  **entries = pg_malloc(sizeof(char *));
 	int			n = 0;
 	char	   *list;
 

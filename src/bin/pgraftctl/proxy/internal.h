@@ -288,6 +288,17 @@ extern char *ctl_read_filter(const PGresult *logins, const char *host, int port,
 /* Returns the allocated text of PgBouncer's auth_hba_file.  Without a filter it refuses all clients. */
 extern char *ctl_rules_text(const CtlProxy *proxy, const char *filter);
 
+/* ---- answers.c ---- */
+
+/* Keeps a server's answer to LOGINS in its watch: the filter, the roles and the databases. */
+extern void ctl_take_logins(CtlWatch *watch, const PGresult *rows);
+
+/* Records whether the member on this machine is in maintenance, from the primary's answer to MEMBERS. */
+extern void ctl_take_maintenance(const CtlProxy *proxy, const PGresult *members);
+
+/* Returns NULL unless the member on this machine is in maintenance, and then a line that says so. */
+extern const char *ctl_why_in_maintenance(void);
+
 /* ---- pooler.c ---- */
 
 extern CtlPooler ctl_poolers[CTL_MAX_POOLERS];
@@ -462,9 +473,6 @@ extern void ctl_lock_out_old_clients(const CtlProxy *proxy, CtlPooler *pooler, i
 
 /* ---- logins.c ---- */
 
-/* Keeps a server's answer to LOGINS in its watch: the filter, the roles and the databases. */
-extern void ctl_take_logins(CtlWatch *watch, const PGresult *rows);
-
 /* Acts on the changes of roles and databases that the members have reported. */
 extern void ctl_follow_logins(const CtlProxy *proxy);
 
@@ -497,12 +505,6 @@ extern void ctl_update_readiness(const CtlProxy *proxy);
 
 /* Returns the result of the last such call. */
 extern CtlReadiness ctl_readiness(void);
-
-/* Records whether the member on this machine is in maintenance, from the primary's answer to MEMBERS. */
-extern void ctl_take_maintenance(const CtlProxy *proxy, const PGresult *members);
-
-/* Returns NULL unless the member on this machine is in maintenance, and then a line that says so. */
-extern const char *ctl_why_in_maintenance(void);
 
 /* Returns NULL if a plain /readiness succeeds, or else a line with the reason. */
 extern const char *ctl_why_not_ready(void);

@@ -38,43 +38,6 @@ static CtlLoginList limits;
 static int	limits_source = CTL_NO_SERVER;	/* the server whose present list
 											 * is in "limits" */
 
-/* An error must not take the server out of service. */
-void
-ctl_take_logins(CtlWatch *watch, const PGresult *rows)
-{
-	CtlLoginList *list = &watch->new_logins;
-	bool		has_failed = PQresultStatus(rows) != PGRES_TUPLES_OK;
-	char	   *filter = ctl_read_filter(rows, watch->host, watch->port, watch->filter);
-
-	if (has_failed && !watch->has_failed_logins)
-		pg_log_warning("could not read the roles and rules of server %s:%d%s: %s", watch->host, watch->port,
-					   watch->filter == NULL ? ", so its clients are refused" : "", PQresultErrorMessage(rows));
-	watch->has_failed_logins = has_failed;
-	if (filter != NULL)
-	{
-		watch->has_new_filter |= watch->filter == NULL || strcmp(watch->filter, filter) != 0;
-		pg_free(watch->filter);
-		watch->filter = filter;
-	}
-	if (PQntuples(rows) <= 1)
-		return;
-	strlcpy(watch->logins_hash, PQgetvalue(rows, 0, 2), sizeof(watch->logins_hash));
-	list->n = PQntuples(rows) - 1;
-	list->objects = pg_realloc(list->objects, sizeof(CtlLoginObject) * list->n);
-	for (int row = 1; row <= list->n; row++)
-	{
-		CtlLoginObject *object = &list->objects[row - 1];
-
-		object->is_role = strcmp(PQgetvalue(rows, row, 0), "role") == 0;
-		strlcpy(object->name, PQgetvalue(rows, row, 1), sizeof(object->name));
-		object->settings = strtoi64(PQgetvalue(rows, row, 2), NULL, 10);
-		object->password = strtoi64(PQgetvalue(rows, row, 3), NULL, 10);
-		object->terminations = strtoi64(PQgetvalue(rows, row, 4), NULL, 10);
-		object->connection_limit = ctl_number_of(PQgetvalue(rows, row, 5));
-		object->changes = strtoi64(PQgetvalue(rows, row, 6), NULL, 10);
-	}
-}
-
 void
 ctl_follow_logins(const CtlProxy *proxy)
 {

@@ -13,7 +13,6 @@
 #include "pgraftctl.h"
 
 #include "internal.h"
-#include "queries.h"
 
 /* A member's answer counts for this long.  The next one is due after half a second. */
 #define FRESH_MS 2000
@@ -26,7 +25,6 @@ static bool is_fresh(int64 time, int64 now);
 static bool serves_all_ports(void);
 
 static CtlReadiness readiness;
-static bool is_in_maintenance = false;
 static int	last_primary = CTL_NO_SERVER;
 static int64 restart_deadline = 0;	/* for last_primary, after a planned stop */
 
@@ -118,28 +116,6 @@ CtlReadiness
 ctl_readiness(void)
 {
 	return readiness;
-}
-
-/* The proxy has its member's name, perhaps followed by a port as in its default name. */
-void
-ctl_take_maintenance(const CtlProxy *proxy, const PGresult *members)
-{
-	is_in_maintenance = false;
-	for (int row = 0; row < PQntuples(members); row++)
-	{
-		const char *name = PQgetvalue(members, row, MEMBER_NAME);
-		size_t		length = strlen(name);
-
-		if (strncmp(proxy->name, name, length) == 0 &&
-			(proxy->name[length] == '\0' || proxy->name[length] == ':'))
-			is_in_maintenance = PQgetvalue(members, row, MEMBER_IS_IN_MAINTENANCE)[0] == 't';
-	}
-}
-
-const char *
-ctl_why_in_maintenance(void)
-{
-	return is_in_maintenance ? "not ready: the member on this machine is in maintenance\n" : NULL;
 }
 
 const char *

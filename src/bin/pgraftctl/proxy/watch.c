@@ -71,7 +71,6 @@ static void drop_member(CtlWatch *watch);
 static void lose(CtlWatch *watch, const char *reason, int64 now);
 static void disconnect(CtlWatch *watch);
 
-CtlWatch	ctl_watches[CTL_PROXY_SLOTS];
 CtlServerState ctl_servers[CTL_PROXY_SLOTS];
 CtlClusterIdentity ctl_cluster_identity;
 char		ctl_cluster_name[NAMEDATALEN];

@@ -161,7 +161,9 @@ prepare(void *argument)
 static void
 await_role(const char *data_directory, CtlOwn *own)
 {
-	for (bool is_first = true;; is_first = false)
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_NO_LIMIT, RETRY_MS);
+
+	for (bool is_first = true; is_first || ctl_keep_waiting(&wait); is_first = false)
 	{
 		ctl_poll_own(data_directory, own);
 		if (own->role != NULL || !(own->answers || own->silent) ||
@@ -169,7 +171,6 @@ await_role(const char *data_directory, CtlOwn *own)
 			return;
 		if (is_first)
 			pg_log_warning("waiting for the server to report its role: %s", own->reason);
-		ctl_pause(RETRY_MS);
 	}
 }
 
@@ -236,11 +237,12 @@ request_switchover(PGconn *connection)
 	if (ctl_has_state(result, "") && !ctl_has_state(result, "57"))
 	{
 		const char *detail = PQresultErrorField(result, PG_DIAG_MESSAGE_DETAIL);
+		CtlWait		retry = ctl_begin_wait(NULL, CTL_NO_LIMIT, RETRY_MS);
 
 		pg_log_warning("%s", PQresultErrorField(result, PG_DIAG_MESSAGE_PRIMARY));
 		if (detail != NULL)
 			pg_log_warning_detail("%s", detail);
-		ctl_pause(RETRY_MS);
+		(void) ctl_keep_waiting(&retry);
 	}
 	PQclear(result);
 }
