@@ -38,12 +38,17 @@ my ($major) = slurp_file("$data{1}/PG_VERSION") =~ /(\d+)/;
 # a member would notice that its WAL was reset, so each row gets a cluster of its own
 for my $row (grep { $major < ($_->{before} // $major + 1) } @rows)
 {
-	system_or_bail('pg_ctl', 'stop', '-D', $data{1}) if $row != $rows[0];
+	# a start fills pg_subtrans from the prepared transaction on, which takes up to 8 GB and a minute
+	if ($row != $rows[0])
+	{
+		system_or_bail('pg_ctl', 'stop', '-D', $data{1});
+		system_or_bail('rm', '-r', $data{1});
+	}
 	$data{1} = "$directory/after@{ $row->{reset} }" =~ tr/ ,//dr;
 	system_or_bail('cp', '-a', "$directory/data1", $data{1});
 	system_or_bail('pg_resetwal', @{ $row->{reset} }, $data{1});
 	system_or_bail('truncate', '-s', '256K', "$data{1}/$row->{file}");
-	succeeds([ 'init', member_options(1), '--password-file', "$directory/password" ], qr/is the primary/, 'init');
+	succeeds([ 'init', member_options(1), '--password-file', "$directory/password", '--timeout', 240 ], qr/is the primary/, 'init');
 	like($cluster->query(1, $ROW), $row->{expected}, "health after pg_resetwal @{ $row->{reset} }");
 }
 
