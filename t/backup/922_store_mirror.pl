@@ -91,7 +91,11 @@ sub costs
 {
 	my $next_xid = 'SELECT pg_snapshot_xmax(pg_current_snapshot())';
 
+	# autovacuum takes transaction IDs and writes WAL, too
+	$cluster->query(1, $_) for 'ALTER SYSTEM SET autovacuum = off', 'SELECT pg_reload_conf()';
 	change(many_keys(20, 20));
+	$cluster->wait_until('autovacuum has ended',
+		sub { $cluster->query(1, "SELECT count(*) FROM pg_stat_activity WHERE backend_type ~ '^autovacuum'") == 0 });
 	my $lsn = $cluster->query(1, 'SELECT pg_current_wal_insert_lsn()');
 	my $xid = $cluster->query(1, $next_xid);
 	$cluster->query(1, "SELECT pgraft_kv_put('many/7', 'one')");
