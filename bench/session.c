@@ -8,7 +8,8 @@
  *
  * It repeats the statement until a signal ends it, and connects again after an
  * error.  The kind "login" connects for each statement.  The kind "transaction"
- * runs it once in a transaction, and commits at SIGUSR1.
+ * runs it once in a transaction, and commits at SIGUSR1.  The kind "reordering"
+ * connects again as docs/connect/clients.md advises; each host needs its port.
  *
  * The record has the fields of writer.c, with the server's port.  The outcomes
  * are ack, error, ended (the session is gone) and refused (no connection).
@@ -26,6 +27,10 @@
 
 static volatile sig_atomic_t commit_requested = 0;
 static const char *kind;
+
+/* the lists with the last session's server at the end; NULL = those of the connection string */
+static char *hosts = NULL;
+static char *ports = NULL;
 
 static void
 request_commit(int signal_number)
@@ -81,10 +86,51 @@ hold_transaction(PGconn *connection, const char *sql, long pause_us)
 	exit(0);
 }
 
+/* Returns the list of this option, with the item at the end. */
+static char *
+move_to_end(PGconn *connection, const char *keyword, const char *item)
+{
+	PQconninfoOption *options = PQconninfo(connection);
+	PQconninfoOption *option = options;
+	size_t		size;
+	char	   *list;
+	char	   *rest;
+
+	while (strcmp(option->keyword, keyword) != 0)
+		option++;
+	size = strlen(option->val) + 1;
+	list = pg_malloc0(size);
+	for (char *one = strtok_r(option->val, ",", &rest); one != NULL; one = strtok_r(NULL, ",", &rest))
+		if (strcmp(one, item) != 0)
+			snprintf(list + strlen(list), size - strlen(list), "%s,", one);
+	strlcat(list, item, size);
+	PQconninfoFree(options);
+	return list;
+}
+
+static void
+try_last(PGconn *connection)
+{
+	pg_free(hosts);
+	pg_free(ports);
+	hosts = move_to_end(connection, "host", PQhost(connection));
+	ports = move_to_end(connection, "port", PQport(connection));
+}
+
+static PGconn *
+log_in(const char *conninfo, bool is_hurried)
+{
+	const char *keywords[] = {"dbname", "host", "port", "connect_timeout", NULL};
+	const char *values[] = {conninfo, hosts, ports, is_hurried ? "1" : NULL, NULL};
+
+	return PQconnectdbParams(keywords, values, true);
+}
+
 int
 main(int argc, char **argv)
 {
 	long		pause_us;
+	bool		is_hurried = false;
 
 	if (argc != 8 || freopen(argv[2], "w", stdout) == NULL)
 	{
@@ -98,8 +144,11 @@ main(int argc, char **argv)
 	for (;;)
 	{
 		long		start = now_us();
-		PGconn	   *connection = PQconnectdb(argv[7]);
+		PGconn	   *connection = log_in(argv[7], is_hurried);
 
+		is_hurried = PQstatus(connection) == CONNECTION_OK && strcmp(kind, "reordering") == 0;
+		if (is_hurried)
+			try_last(connection);
 		PQsetNoticeProcessor(connection, ignore_notice, NULL);
 		if (PQstatus(connection) != CONNECTION_OK)
 			printf("refused %s - 0 %ld %ld 0 08001\n", kind, start, now_us());

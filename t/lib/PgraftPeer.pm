@@ -14,11 +14,11 @@ package PgraftPeer;
 use strict;
 use warnings FATAL => 'all';
 
-use List::Util qw(sum0);
+use List::Util qw(min sum0);
 use PgraftBench;
 use PgraftCluster;
 use POSIX ();
-use Time::HiRes qw(time sleep);
+use Time::HiRes qw(time sleep stat);
 
 use constant SERVERS => (1, 2, 3);
 
@@ -156,6 +156,20 @@ sub settled
 
 			return $primary && $self->is_ready($primary) && $primary;
 		});
+}
+
+# Returns the time of the first promotion after $since.  A promotion writes the file of a new timeline,
+# and the other servers copy it later.
+sub promotion
+{
+	my ($self, $since) = @_;
+	my %written;
+
+	for my $file (map { glob($self->{lab}->node($_)->data_dir . '/pg_wal/*.history') } SERVERS)
+	{
+		push @{ $written{ $file =~ s{.*/}{}r } }, (stat $file)[9];
+	}
+	return min(grep { $_ > $since } map { min(@$_) } values %written);
 }
 
 # Undoes what the tool remembers of a fault, if anything.
