@@ -33,7 +33,11 @@ PG_FUNCTION_INFO_V1(pgraft_sql_connection_string);
 
 #define POLL_MS 20
 
-/* With libpq's defaults a client waits for hours when the primary's machine is gone. */
+/*
+ * With libpq's defaults a client waits for hours when the primary's machine is gone.  Neither timeout can
+ * be shorter without a loss.  connect_timeout covers the whole login, which can take a second on a busy
+ * server.  Linux sends a request again 1.3 s and 2.9 s after tcp_user_timeout has begun to count.
+ */
 #define CLIENT_TIMEOUTS \
 	" connect_timeout=2 tcp_user_timeout=3000" \
 	" keepalives_idle=1 keepalives_interval=1 keepalives_count=3"

@@ -42,7 +42,7 @@ my (@running, @drivers);
 
 my @here = grep { is_installed($_) } @programs;
 plan(skip_all => 'no driver is installed') if !@here;
-my $cluster = ManualCluster->new(ha => 1, network => 1, nodes => 3, conf => "pgraft.http_port = 8008\npgraft.http_listen_addresses = '127.0.0.1'\n");
+my $cluster = ManualCluster->new(ha => 1, network => 1, nodes => 3, conf => "log_connections = on\npgraft.http_port = 8008\npgraft.http_listen_addresses = '127.0.0.1'\n");
 $cluster->expect_failovers(crash => 1, switchover => 1);
 $cluster->form;
 make_shop();
@@ -51,6 +51,7 @@ start($_) for @here;
 $cluster->wait_until("$_ has repeated what it should", sub { keys %{ heard()->{$_}{outcome} } == keys %repeated }) for @drivers;
 is_deeply(heard()->{$_}{outcome}, \%repeated, "$_ repeats after the errors that the page names, and after no other") for @drivers;
 is(shop($cluster->wait_primary, q{SELECT count(*) FROM orders WHERE item = 'twice'}), scalar @drivers, 'a repeated row is there once');
+failed_host_is_last();
 interrupted('a switchover', sub { $cluster->query($_[0] == 1 ? 2 : 1, 'SELECT pgraft_switchover()') });
 $cluster->wait_stable(repair => 1);
 locked_job(sub { interrupted('kill -9', sub { $cluster->kill9($_[0]) }) });
@@ -136,6 +137,7 @@ sub start
 	$text =~ s/^.*<the manual>.*\n/$blocks/m or die "$file has no place for the page's blocks";
 	mkdir($directory) or die "could not make \"$directory\": $!";
 	append_to_file("$directory/$file", $text);
+	local $ENV{PGAPPNAME} = $titles->[0];
 	push @running, { run => IPC::Run::start([ @$command, "$directory/$file", $titles->[0] ], '<', '/dev/null', '>', "$directory/said", '2>', "$directory/errors"), directory => $directory };
 	return;
 }
@@ -231,6 +233,17 @@ sub at_virtual_address
 	IPC::Run::run([ 'psql', '-XAtc', 'SHOW pgraft.node_id', 'host=10.77.0.100 port=5432 dbname=shop user=app connect_timeout=2' ],
 		'<', '/dev/null', '>', \$said, '2>', \$errors);
 	return $said =~ s/\n\z//r;
+}
+
+# The primary is the first host, so only a client that changes the order logs in at another.
+sub failed_host_is_last
+{
+	my $log = slurp_file($cluster->node(2)->logfile);
+
+	is($cluster->wait_primary, 1, 'the primary is the first host');
+	ok($log =~ /connection authorized: .* application_name=\Q$_\E$/m, "$_ tries the other hosts before the one that has ended its session")
+	  for grep { /psycopg|SQLAlchemy|DBI/ } @drivers;
+	return;
 }
 
 # What the page says of job queues: the lock of a worker is lost with the primary.

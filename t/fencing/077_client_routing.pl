@@ -25,6 +25,7 @@ $cluster->query($cluster->wait_primary, 'CREATE DATABASE watched OWNER watcher')
 $cluster->check_rows('with a role for applications');
 owner_behind_group_rule();
 standby();
+slow_login();
 lease_lost();
 nobody_else();
 switchover();
@@ -113,6 +114,17 @@ sub standby
 	unlike($error, qr/HINT/, 'other errors on a standby have no hint');
 	(undef, undef, $error) = $cluster->try_query($primary, 'BEGIN READ ONLY; DELETE FROM writes');
 	unlike($error, qr/HINT/, 'an error in a read-only transaction on the primary has no hint');
+	return;
+}
+
+# From version 17 on, libpq would obey a connect_timeout of 1.
+sub slow_login
+{
+	my $string = $cluster->query($cluster->wait_primary, 'SELECT pgraft_connection_string()');
+	my $slow = "$string dbname=postgres user=app options='-c post_auth_delay=1'";
+
+	$cluster->wait_ok('the timeouts of pgraft_connection_string() admit a login that takes a second',
+		sub { IPC::Run::run([ 'psql', '-Xc', 'SELECT', '-d', $slow ], '<', \undef, '>&', \my $said) });
 	return;
 }
 
