@@ -19,6 +19,7 @@ public class JdbcWriter {
         for (long number = 0; ; number++) {
             String name = arguments[3] + "-" + number;
             String outcome = "ack";
+            String state = "00000";
             long start = System.currentTimeMillis() * 1000;
 
             try {
@@ -31,8 +32,9 @@ public class JdbcWriter {
                 }
             } catch (SQLException error) {
                 outcome = "unknown";
+                state = error.getSQLState();
             }
-            record.println(outcome + " sql " + name + " 0 " + start + " " + System.currentTimeMillis() * 1000 + " 0 -");
+            record.println(outcome + " sql " + name + " 0 " + start + " " + System.currentTimeMillis() * 1000 + " 0 " + state);
             Thread.sleep(5);
         }
     }
