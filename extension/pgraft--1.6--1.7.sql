@@ -371,3 +371,8 @@ COMMENT ON COLUMN pgraft_changes.claimed_command IS
 'The command that pgraftctl has named.  The server cannot check this.';
 COMMENT ON COLUMN pgraft_changes.reason IS 'The reason that was given, or null.';
 GRANT SELECT ON pgraft_changes TO pgraft_monitor;
+
+COMMENT ON VIEW pgraft_kv IS
+'All keys in this member''s copy of the store.
+A query reads only the keys that its conditions and joins on "key" leave.  Bounds, ORDER BY,
+min() and max() count if the collation sorts by bytes, like "C".';

@@ -50,7 +50,6 @@ SELECT key, value FROM pgraft_kv_list('p/1');
 SELECT key, value FROM pgraft_kv WHERE key LIKE 'p/1%';
 
 -- one key is looked up, not found among all
-EXPLAIN (VERBOSE, COSTS OFF) SELECT value FROM pgraft_kv WHERE key = 'p/1';
 SELECT key, value FROM pgraft_kv WHERE key = 'p/1';
 SELECT key, value FROM pgraft_kv WHERE 'p/' = key;
 SELECT key, value FROM pgraft_kv WHERE key = repeat('p', 3000);
@@ -63,13 +62,12 @@ RESET plan_cache_mode;
 SELECT pgraft_kv_list_keys('p/1');
 
 -- a prefix, a limit and a list of keys cost what they return
-CREATE FUNCTION pg_temp.read_by(query text, OUT call text, OUT keys text) LANGUAGE plpgsql AS $$
+CREATE FUNCTION pg_temp.read_by(query text, OUT keys_read text, OUT keys text) LANGUAGE plpgsql AS $$
 DECLARE
 	plan jsonb;
 BEGIN
-	EXECUTE 'EXPLAIN (VERBOSE, FORMAT JSON) SELECT key FROM ' || query INTO plan;
-	call := jsonb_path_query_first(plan, '$.**."Function Call"') #>> '{}';
-	call := regexp_replace(call, '::\w+(\[\])?', '', 'g');
+	EXECUTE 'EXPLAIN (ANALYZE, FORMAT JSON) SELECT key FROM ' || query INTO plan;
+	keys_read := jsonb_path_query_first(plan, '$.**."Keys Read"');
 	EXECUTE 'SELECT string_agg(key, '' '') FROM (SELECT key FROM ' || query || ') AS q' INTO keys;
 END
 $$;
@@ -85,18 +83,20 @@ SELECT query, r.* FROM unnest(ARRAY[
 	$$pgraft_kv WHERE starts_with(key, 'p/') LIMIT 2$$,
 	$$pgraft_kv WHERE key ^@ 'p/1'$$,
 	$$pgraft_kv WHERE key IN ('q', 'p/', NULL, 'a', 'q', '')$$,
+	$$pgraft_kv WHERE key = 'p/1'$$,
+	$$pgraft_kv ORDER BY key DESC LIMIT 1$$,
+	$$pgraft_kv JOIN (VALUES ('q'), ('r')) AS v(key) USING (key) LIMIT 1$$,
+	$$(SELECT max(key) AS key FROM pgraft_kv LIMIT 1) AS m$$,
+	$$(SELECT l.key FROM pgraft_kv_list('p/', after => 'p/1') AS l WHERE l::text LIKE '(p/2,%' AND key > 'p/10') AS w$$,
 	$$pgraft_kv_entries(NULL)$$]) AS query, pg_temp.read_by(query) AS r;
 -- these need more keys than they return
 SELECT query, r.* FROM unnest(ARRAY[
-	$$pgraft_kv ORDER BY key DESC LIMIT 1$$,
 	$$pgraft_kv WHERE value = 'value of q' LIMIT 1$$,
 	$$pgraft_kv WHERE key LIKE 'p/%' AND value LIKE '%2' LIMIT 1$$,
 	$$pgraft_kv WHERE key LIKE 'p%x' LIMIT 1$$,
 	$$pgraft_kv WHERE key ILIKE 'p/1'$$,
 	$$pgraft_kv WHERE starts_with('qq', key)$$,
 	$$pgraft_kv WHERE key = ALL ('{}') LIMIT 1$$,
-	$$pgraft_kv JOIN (VALUES ('q'), ('r')) AS v(key) USING (key) LIMIT 1$$,
-	$$(SELECT max(key) AS key FROM pgraft_kv LIMIT 1) AS m$$,
 	$$(SELECT ordinality::text AS key FROM pgraft_kv_list() WITH ORDINALITY WHERE key = 'b') AS o$$]) AS query,
 	pg_temp.read_by(query) AS r;
 \pset format aligned

@@ -274,8 +274,8 @@ CREATE VIEW pgraft_kv AS
 	SELECT * FROM pgraft_kv_list('', NULL, 'local', NULL);
 COMMENT ON VIEW pgraft_kv IS
 'All keys in this member''s copy of the store.
-The conditions "key = ...", "key IN (...)", "key LIKE ''prefix%''" and "starts_with(key, ...)" read
-only the keys that they need.';
+A query reads only the keys that its conditions and joins on "key" leave.  Bounds, ORDER BY,
+min() and max() count if the collation sorts by bytes, like "C".';
 COMMENT ON COLUMN pgraft_kv.key IS 'The key.';
 COMMENT ON COLUMN pgraft_kv.value IS 'Its value.';
 COMMENT ON COLUMN pgraft_kv.create_revision IS 'Revision of the store that created the key.';

@@ -31,6 +31,9 @@ extern void pgraft_kv_store_set(const PgraftKvRecord *record);
 extern PgraftStore pgraft_kv_store;
 extern PgraftExpiry pgraft_kv_expiry;
 
+/* Applies a command to that store.  The caller holds the lock. */
+extern void pgraft_kv_store_apply(const PgraftStoreCommand *command, PgraftStoreResult *result);
+
 /*
  * Sets the revision, and restarts the history and the lease timers, after the store was emptied or
  * loaded.  The caller holds the lock.
@@ -48,6 +51,9 @@ extern void pgraft_kv_interrupt_watchers(void);
 
 /* Prefetches the tree nodes on the paths to n keys. */
 extern void pgraft_kv_store_prefetch(const PgraftText *keys, int n);
+
+/* Returns how often this process has walked between the root of the tree and a key. */
+extern uint64 pgraft_kv_store_searches(void);
 
 /* Deletes a key.  Returns whether it existed. */
 extern bool pgraft_kv_store_delete(const char *key, uint32 key_length);

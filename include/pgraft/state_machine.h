@@ -76,6 +76,17 @@ extern bool pgraft_state_load_piece(const unsigned char *data, size_t length);
 /* Ends the load.  Returns whether the snapshot was complete, and has this index and the right hash. */
 extern bool pgraft_state_load_finish(uint64 index);
 
+/* Estimates of processor time, roughly in nanoseconds.  They come from counts, not from a clock. */
+typedef struct PgraftStateCost
+{
+	uint64		applied;		/* to apply again all that this process has
+								 * applied */
+	uint64		load;			/* to load a snapshot of the present state */
+} PgraftStateCost;
+
+/* Returns those estimates. */
+extern PgraftStateCost pgraft_state_cost(void);
+
 /* Returns a hash of the state.  It is equal on all members that have the same applied index. */
 extern uint64 pgraft_state_hash(void);
 
@@ -100,14 +111,53 @@ typedef struct PgraftPrefixes
 	int			n;
 } PgraftPrefixes;
 
+/* Compares two keys in the store's order, like memcmp(). */
+extern int	pgraft_compare_keys(PgraftText a, PgraftText b);
+
 /* Returns the set of keys with these prefixes.  It rearranges the array, and points into it. */
 extern PgraftPrefixes pgraft_prefixes_make(PgraftText *prefixes, int n);
+
+/* Returns a copy of the set, with its texts, in the current memory context. */
+extern PgraftPrefixes pgraft_prefixes_copy(const PgraftPrefixes *set);
 
 /* Returns whether the key is in the set.  A NULL set has all keys. */
 extern bool pgraft_prefixes_cover(const PgraftPrefixes *set, PgraftText key);
 
 /* Returns the subset of keys that begin with the prefix.  The result points into the arguments. */
 extern PgraftPrefixes pgraft_prefixes_within(const PgraftPrefixes *set, const PgraftText *prefix);
+
+/* kv_spans.c: the keys from one up to another, which is not included. */
+typedef struct PgraftKvSpan
+{
+	PgraftText	from;
+	PgraftText	to;
+} PgraftKvSpan;
+
+/* A set of keys.  It points to the texts from which it was made.  All zeros is the empty set. */
+typedef struct PgraftKvSpans
+{
+	PgraftKvSpan *spans;		/* once tidy: sorted, apart, and none is empty */
+	int			n;
+	int			size;
+} PgraftKvSpans;
+
+/* Returns the span of all keys that a client can have. */
+extern PgraftKvSpan pgraft_span_of_all(void);
+
+/* Returns the span of one key.  Its end is the least key after it. */
+extern PgraftKvSpan pgraft_span_of_key(PgraftText key);
+
+/* Returns the span of the keys with a prefix. */
+extern PgraftKvSpan pgraft_span_of_prefix(PgraftText prefix);
+
+/* Adds a span.  The set is then not tidy. */
+extern void pgraft_spans_add(PgraftKvSpans *set, PgraftKvSpan span);
+
+/* Sorts and merges the spans. */
+extern void pgraft_spans_tidy(PgraftKvSpans *set);
+
+/* Returns the keys that are in both tidy sets, as a new one. */
+extern PgraftKvSpans pgraft_spans_intersect(const PgraftKvSpans *a, const PgraftKvSpans *b);
 
 typedef struct PgraftKvRange
 {
@@ -117,9 +167,8 @@ typedef struct PgraftKvRange
 								 * them */
 	uint32		after_length;
 	int64		limit;			/* so many at most; < 0 = all */
-	char	  **keys;			/* unless NULL, these instead of all that:
-								 * sorted, each once */
-	int			n_keys;
+	const PgraftKvSpans *within;	/* unless NULL, only keys of this tidy set */
+	bool		descending;		/* from the last key to the first */
 	bool		without_leases; /* leaves out keys that have one */
 	const PgraftPrefixes *visible;	/* other keys do not count */
 	bool		own_keys;		/* the prefix is one of pgraft's own */
@@ -133,6 +182,7 @@ typedef struct PgraftKvReader
 	void		(*entry) (void *arg, const PgraftKvEntry *entry);	/* must copy it */
 	void		(*restart) (void *arg); /* forgets all entries so far */
 	void	   *arg;
+	bool		has_enough;		/* entry() may set it to end the scan */
 	uint64		revision;		/* out: of the state that was read */
 	uint64		applied_index;	/* out: the same */
 } PgraftKvReader;
@@ -142,6 +192,15 @@ typedef struct PgraftKvReader
  * which only a very large result can.
  */
 extern bool pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader);
+
+/* Returns the keys that a range covers, without regard to its limit and to leases, as a tidy set. */
+extern PgraftKvSpans pgraft_kv_range_spans(const PgraftKvRange *range);
+
+/* Returns whether so many keys, with so many bytes, may mix revisions. */
+extern bool pgraft_kv_is_large(uint64 keys, uint64 bytes);
+
+/* Returns the same for the keys that the store now has in a set. */
+extern bool pgraft_kv_spans_are_large(const PgraftKvSpans *set);
 
 /*
  * Reads a range like pgraft_kv_scan(), but from the data of a snapshot and in no order

@@ -17,7 +17,6 @@
 #include "postgres.h"
 
 #include "catalog/pg_type.h"
-#include "lib/qunique.h"
 #include "mb/pg_wchar.h"
 #include "miscadmin.h"
 #include "utils/array.h"
@@ -33,23 +32,20 @@ PG_FUNCTION_INFO_V1(pgraft_sql_kv_list_keys);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_list);
 PG_FUNCTION_INFO_V1(pgraft_sql_kv_entries);
 
-static void restrict_range(FunctionCallInfo fcinfo, PgraftKvRange *range, int consistency);
 static void list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values);
 static void store_entry(void *arg, const PgraftKvEntry *entry);
 static void store_entry_bytes(void *arg, const PgraftKvEntry *entry);
 static void store_row(FunctionCallInfo fcinfo, const PgraftKvEntry *entry, bool as_bytes);
 static Datum make_datum(const char *data, uint32 length, bool as_bytes);
 static void forget_entries(void *arg);
-static PgraftKvRange argument_range(FunctionCallInfo fcinfo, int after);
-static PgraftKvRange argument_keys(FunctionCallInfo fcinfo);
 static int64 argument_limit(FunctionCallInfo fcinfo, int n);
 
 Datum
 pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
 {
-	PgraftKvRange range = argument_range(fcinfo, 3);
+	PgraftKvRange range;
 
-	restrict_range(fcinfo, &range, 2);
+	(void) pgraft_list_arguments(fcinfo, &range);
 	InitMaterializedSRF(fcinfo, MAT_SRF_USE_EXPECTED_DESC);
 	list_range(fcinfo, &range, false);
 	return (Datum) 0;
@@ -58,42 +54,66 @@ pgraft_sql_kv_list_keys(PG_FUNCTION_ARGS)
 Datum
 pgraft_sql_kv_list(PG_FUNCTION_ARGS)
 {
-	PgraftKvRange range = argument_range(fcinfo, 3);
+	PgraftKvRange range;
 
-	restrict_range(fcinfo, &range, 2);
+	(void) pgraft_list_arguments(fcinfo, &range);
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
 }
 
+/* Takes the keys as = ANY does: a null matches nothing, and neither does a text that is not a key. */
 Datum
 pgraft_sql_kv_entries(PG_FUNCTION_ARGS)
 {
-	PgraftKvRange range = argument_keys(fcinfo);
+	const PgraftAccess *access = pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 1));
+	PgraftKvSpans keys = {0};
+	PgraftKvRange range = {.prefix = "", .limit = -1, .within = &keys, .visible = &access->readable};
+	Datum	   *elements = NULL;
+	bool	   *nulls = NULL;
+	int			n = 0;
 
-	restrict_range(fcinfo, &range, 1);
+	if (pgraft_has_argument(fcinfo, 0))
+		deconstruct_array(PG_GETARG_ARRAYTYPE_P(0), TEXTOID, -1, false, TYPALIGN_INT,
+						  &elements, &nulls, &n);
+	for (int i = 0; i < n; i++)
+		if (!nulls[i])
+		{
+			char	   *key = TextDatumGetCString(elements[i]);
+
+			key = pg_server_to_any(key, (int) strlen(key), PG_UTF8);
+			pgraft_spans_add(&keys, pgraft_span_of_key(pgraft_text(key, strlen(key))));
+		}
+	pgraft_spans_tidy(&keys);
+	for (int i = 0; access->by_grants && i < keys.n; i++)
+		if (pgraft_report_hidden_key(access, keys.spans[i].from, WARNING))
+			break;
 	InitMaterializedSRF(fcinfo, 0);
 	list_range(fcinfo, &range, true);
 	return (Datum) 0;
 }
 
-/*
- * Limits the range to the keys that the user may read.  Warns once if that hides its whole prefix, or a key
- * that it names.  consistency is the number of that argument.
- */
-static void
-restrict_range(FunctionCallInfo fcinfo, PgraftKvRange *range, int consistency)
+const PgraftAccess *
+pgraft_list_arguments(FunctionCallInfo fcinfo, PgraftKvRange *range)
 {
-	bool		linearizable = pgraft_argument_consistency(fcinfo, consistency);
-	const PgraftAccess *access = pgraft_access_to_read(fcinfo, linearizable);
-	int			i;
+	PgraftBytes prefix = pgraft_argument_text(fcinfo, 0, "prefix");
+	const PgraftAccess *access;
 
+	memset(range, 0, sizeof(*range));
+	range->prefix = prefix.data;
+	range->prefix_length = prefix.length;
+	range->limit = argument_limit(fcinfo, 1);
+	if (pgraft_has_argument(fcinfo, 3))
+	{
+		PgraftBytes key = pgraft_argument_text(fcinfo, 3, "after");
+
+		range->after = key.data;
+		range->after_length = key.length;
+	}
+	access = pgraft_access_to_read(fcinfo, pgraft_argument_consistency(fcinfo, 2));
 	range->visible = &access->readable;
-	if (range->keys == NULL)
-		(void) pgraft_report_hidden_prefix(access, pgraft_text(range->prefix, range->prefix_length), WARNING);
-	for (i = 0; access->by_grants && i < range->n_keys; i++)
-		if (pgraft_report_hidden_key(access, pgraft_text(range->keys[i], strlen(range->keys[i])), WARNING))
-			break;
+	(void) pgraft_report_hidden_prefix(access, pgraft_text_of(prefix), WARNING);
+	return access;
 }
 
 static void
@@ -101,10 +121,16 @@ list_range(FunctionCallInfo fcinfo, const PgraftKvRange *range, bool want_values
 {
 	PgraftKvReader reader = pgraft_row_reader(fcinfo, want_values);
 
-	(void) pgraft_kv_scan(range, &reader);
+	pgraft_read_range(range, &reader);
+}
+
+void
+pgraft_read_range(const PgraftKvRange *range, PgraftKvReader *reader)
+{
+	(void) pgraft_kv_scan(range, reader);
 
 	/* the worker may have begun to load a snapshot meanwhile */
-	if (reader.applied_index == 0)
+	if (reader->applied_index == 0)
 		pgraft_prepare_read(false);
 }
 
@@ -182,54 +208,6 @@ forget_entries(void *arg)
 	FunctionCallInfo fcinfo = arg;
 
 	tuplestore_clear(((ReturnSetInfo *) fcinfo->resultinfo)->setResult);
-}
-
-/* Arguments 0 and 1 are prefix and limit; after may be NULL. */
-static PgraftKvRange
-argument_range(FunctionCallInfo fcinfo, int after)
-{
-	PgraftBytes prefix = pgraft_argument_text(fcinfo, 0, "prefix");
-	PgraftKvRange range;
-
-	memset(&range, 0, sizeof(range));
-	range.prefix = prefix.data;
-	range.prefix_length = prefix.length;
-	range.limit = argument_limit(fcinfo, 1);
-	if (pgraft_has_argument(fcinfo, after))
-	{
-		PgraftBytes key = pgraft_argument_text(fcinfo, after, "after");
-
-		range.after = key.data;
-		range.after_length = key.length;
-	}
-	return range;
-}
-
-/* Argument 0, as = ANY takes it: a null matches nothing, and neither does a text that is not a key. */
-static PgraftKvRange
-argument_keys(FunctionCallInfo fcinfo)
-{
-	PgraftKvRange range;
-	Datum	   *elements = NULL;
-	bool	   *nulls = NULL;
-	int			n = 0;
-	int			i;
-
-	if (pgraft_has_argument(fcinfo, 0))
-		deconstruct_array(PG_GETARG_ARRAYTYPE_P(0), TEXTOID, -1, false, TYPALIGN_INT,
-						  &elements, &nulls, &n);
-	memset(&range, 0, sizeof(range));
-	range.keys = palloc(sizeof(char *) * (n + 1));
-	for (i = 0; i < n; i++)
-		if (!nulls[i])
-		{
-			char	   *key = TextDatumGetCString(elements[i]);
-
-			range.keys[range.n_keys++] = pg_server_to_any(key, (int) strlen(key), PG_UTF8);
-		}
-	qsort(range.keys, range.n_keys, sizeof(char *), pg_qsort_strcmp);
-	range.n_keys = (int) qunique(range.keys, range.n_keys, sizeof(char *), pg_qsort_strcmp);
-	return range;
 }
 
 /* NULL = no limit */

@@ -122,6 +122,17 @@ extern bool pgraft_user_has_privileges_of(Oid user, const char *role);
 /* Does the same for the current user. */
 extern bool pgraft_has_privileges_of(const char *role);
 
+/* ---- kv_list.c ---- */
+
+/*
+ * Fills *range from the arguments of pgraft_kv_list(), limited to the keys that the user may read.  Warns if
+ * that hides the whole prefix.  Includes pgraft_access_to_read(), and returns its result.
+ */
+extern const PgraftAccess *pgraft_list_arguments(FunctionCallInfo fcinfo, PgraftKvRange *range);
+
+/* Scans a range, and raises an error if the store is not loaded. */
+extern void pgraft_read_range(const PgraftKvRange *range, PgraftKvReader *reader);
+
 /* ---- kv_lease.c ---- */
 
 /*

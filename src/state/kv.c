@@ -168,6 +168,7 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 	{
 		node = pgraft_kv_node(ref);
 		pgraft_kv_image_changing(node);
+		pgraft_kv_set_sums(ref, sums);
 	}
 	else
 	{
@@ -178,7 +179,6 @@ pgraft_kv_store_set(const PgraftKvRecord *record)
 		node->sums = sums;
 		pgraft_kv_insert(ref, record->key, record->key_length);
 	}
-	pgraft_kv_set_sums(ref, sums);
 	pgraft_kv_write(node, record);
 }
 
@@ -253,6 +253,7 @@ void
 pgraft_kv_store_empty(void)
 {
 	pgraft_kv_memory_reset();
+	pgraft_kv_forget_places();
 	pgraft_kv_overflow_empty();
 	too_small = false;
 }

@@ -22,6 +22,7 @@
 
 #include "kv_internal.h"
 
+static void prefetch_items(PgraftText key);
 static bool find_entry(void *arg, PgraftText key, PgraftKvRecord *record, char *value, uint32 size);
 static bool has_value(void *arg, PgraftText key, PgraftText value);
 static bool next_key(void *arg, PgraftKey *key, uint32 prefix_length);
@@ -42,6 +43,45 @@ static const PgraftStoreHost host = {
 PgraftStore pgraft_kv_store = {&host, NULL, 0};
 PgraftExpiry pgraft_kv_expiry;
 
+/* The rules look up the items of a write in order, once to check them and once to change them. */
+static const PgraftStoreCommand *applying = NULL;
+static uint32 next_item;
+
+void
+pgraft_kv_store_apply(const PgraftStoreCommand *command, PgraftStoreResult *result)
+{
+	applying = command->n_items > 1 ? command : NULL;
+	next_item = 0;
+	PG_TRY();
+	{
+		pgraft_store_apply(&pgraft_kv_store, command, result);
+	}
+	PG_FINALLY();
+	{
+		applying = NULL;
+	}
+	PG_END_TRY();
+}
+
+/* Stays just ahead of the rules, because the paths to all keys of a write do not fit into the cache. */
+static void
+prefetch_items(PgraftText key)
+{
+	PgraftText	keys[PGRAFT_KV_PREFETCH_KEYS];
+	int			n = 0;
+
+	if (applying == NULL || key.data != applying->items[next_item].key.data)
+		return;
+	while (n < PGRAFT_KV_PREFETCH_KEYS && next_item < applying->n_items)
+		keys[n++] = applying->items[next_item++].key;
+	pgraft_kv_store_prefetch(keys, n);
+	if (next_item < applying->n_items)
+		return;
+	next_item = 0;
+	if (applying->n_items <= PGRAFT_KV_PREFETCH_KEYS)
+		applying = NULL;
+}
+
 /* ----------------------------------------------------------------
  * The host
  * ----------------------------------------------------------------
@@ -50,9 +90,11 @@ PgraftExpiry pgraft_kv_expiry;
 static bool
 find_entry(void *arg, PgraftText key, PgraftKvRecord *record, char *value, uint32 size)
 {
-	KvRef		ref = pgraft_kv_find(key.data, key.length);
+	KvRef		ref;
 
 	(void) arg;
+	prefetch_items(key);
+	ref = pgraft_kv_find(key.data, key.length);
 	if (ref == 0)
 		return false;
 	pgraft_kv_describe(pgraft_kv_node(ref), record);

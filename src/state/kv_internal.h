@@ -211,8 +211,20 @@ extern KvRef pgraft_kv_find(const char *key, uint32 key_length);
  */
 extern KvRef pgraft_kv_seek(const char *key, uint32 key_length, bool after);
 
+/* Returns the last node whose key is less than the given one, or 0. */
+extern KvRef pgraft_kv_seek_before(const char *key, uint32 key_length);
+
 /* Returns the next node in key order, or 0. */
 extern KvRef pgraft_kv_next(KvRef ref);
+
+/* Returns the previous node in key order, or 0. */
+extern KvRef pgraft_kv_previous(KvRef ref);
+
+/* Compares the node's key with the given one, like memcmp(). */
+extern int	pgraft_kv_compare(const KvNode *node, PgraftText key);
+
+/* Makes searches begin at the root again, because nodes were removed.  Only the worker may call it. */
+extern void pgraft_kv_forget_places(void);
 
 /* Returns whether the node's key begins with the prefix. */
 extern bool pgraft_kv_begins_with(const KvNode *node, const char *prefix, uint32 prefix_length);
@@ -222,6 +234,9 @@ extern KvSums pgraft_kv_own_sums(const KvNode *node);
 
 /* Returns the sums of all keys that begin with the prefix. */
 extern KvSums pgraft_kv_prefix_sums(const char *prefix, uint32 prefix_length);
+
+/* Returns the sums of all keys in the span. */
+extern KvSums pgraft_kv_span_sums(PgraftKvSpan span);
 
 /* Replaces a node's own sums, and updates its ancestors. */
 extern void pgraft_kv_set_sums(KvRef ref, KvSums sums);

@@ -4,8 +4,8 @@
  *	  Sets of keys that are given by their prefixes.
  *
  * No prefix of a set begins with another one.  So only the last prefix that is not after a key can
- * cover that key, and bisection finds it.  Nothing here allocates memory, so it may run under the
- * lock of the store.
+ * cover that key, and bisection finds it.  Only a copy allocates memory, so the rest may run under
+ * the lock of the store.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -21,14 +21,18 @@
 static int	compare_texts(const void *a, const void *b);
 static int	count_up_to(const PgraftPrefixes *set, PgraftText key);
 
+int
+pgraft_compare_keys(PgraftText a, PgraftText b)
+{
+	int			order = memcmp(a.data, b.data, Min(a.length, b.length));
+
+	return order != 0 ? order : (a.length > b.length) - (a.length < b.length);
+}
+
 static int
 compare_texts(const void *a, const void *b)
 {
-	const PgraftText *first = a;
-	const PgraftText *second = b;
-	int			order = memcmp(first->data, second->data, Min(first->length, second->length));
-
-	return order != 0 ? order : (first->length > second->length) - (first->length < second->length);
+	return pgraft_compare_keys(*(const PgraftText *) a, *(const PgraftText *) b);
 }
 
 PgraftPrefixes
@@ -42,6 +46,19 @@ pgraft_prefixes_make(PgraftText *prefixes, int n)
 		if (set.n == 0 || !pgraft_text_begins_with(prefixes[i], prefixes[set.n - 1]))
 			prefixes[set.n++] = prefixes[i];
 	return set;
+}
+
+PgraftPrefixes
+pgraft_prefixes_copy(const PgraftPrefixes *set)
+{
+	PgraftText *prefixes = palloc(set->n * sizeof(PgraftText));
+
+	for (int i = 0; i < set->n; i++)
+	{
+		prefixes[i] = set->prefixes[i];
+		prefixes[i].data = pnstrdup(prefixes[i].data, prefixes[i].length);
+	}
+	return (PgraftPrefixes) {prefixes, set->n};
 }
 
 /* Returns how many prefixes are not after the key. */

@@ -58,10 +58,9 @@ typedef struct Scan
 	uint64		bytes;			/* their keys and values */
 	Size		needed;			/* space for the entry that did not fit */
 	bool		begun;
-	PgraftPrefixes prefixes;	/* the visible parts of the range */
-	int			next;			/* of these, or of the range's keys */
-	uint32		position_length;
-	char		position[PGRAFT_KEY_MAX];	/* key where the next piece begins */
+	PgraftKvSpans set;			/* the visible parts of the range */
+	int			spans_done;
+	PgraftKey	position;		/* where the next span resumes, unless empty */
 	ScanBuffer	buffer;
 } Scan;
 
@@ -69,8 +68,7 @@ static void scan_range(Scan *scan, bool locked);
 static bool is_large(const Scan *scan);
 static void record_changes(Scan *scan);
 static bool scan_piece(Scan *scan, int max_entries, Size max_bytes);
-static bool look_up_piece(Scan *scan, int max_entries, Size max_bytes);
-static KvRef first_of_prefix(const PgraftKvRange *range, PgraftText prefix);
+static KvRef first_of_span(const Scan *scan, PgraftKvSpan span);
 static bool take_node(Scan *scan, const KvNode *node);
 static bool copy_node(Scan *scan, const KvNode *node);
 static const char *copy_text(ScanBuffer *buffer, const KvNode *node, uint32 offset, uint32 length);
@@ -88,14 +86,16 @@ static void make_space(ScanBuffer *buffer, int entries, Size bytes);
 bool
 pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader)
 {
-	PgraftText	prefix = pgraft_text(range->keys != NULL ? "" : range->prefix, range->prefix_length);
+	MemoryContext context = AllocSetContextCreate(CurrentMemoryContext, "pgraft scan", ALLOCSET_DEFAULT_SIZES);
+	MemoryContext caller = MemoryContextSwitchTo(context);
 	Scan		scan;
 	int			attempts = 0;
 
 	memset(&scan, 0, sizeof(scan));
 	scan.range = range;
 	scan.reader = reader;
-	scan.prefixes = pgraft_prefixes_within(range->visible, &prefix);
+	scan.set = pgraft_kv_range_spans(range);
+	MemoryContextSwitchTo(caller);
 	make_space(&scan.buffer, 64, 8192);
 	for (;;)
 	{
@@ -106,6 +106,7 @@ pgraft_kv_scan(const PgraftKvRange *range, PgraftKvReader *reader)
 	}
 	pfree(scan.buffer.bytes);
 	pfree(scan.buffer.entries);
+	MemoryContextDelete(context);
 	return !scan.disturbed;
 }
 
@@ -127,7 +128,7 @@ static void
 scan_range(Scan *scan, bool locked)
 {
 	ScanBuffer *buffer = &scan->buffer;
-	int			max_entries = locked ? 2 * LOCKED_ENTRIES : PIECE_ENTRIES;
+	int			max_entries = locked ? 2 * LOCKED_ENTRIES + scan->set.n : PIECE_ENTRIES;
 	Size		max_bytes = locked ? 2 * LOCKED_BYTES : PIECE_BYTES;
 	bool		more = true;
 
@@ -138,18 +139,17 @@ scan_range(Scan *scan, bool locked)
 	scan->n_entries = 0;
 	scan->left_out = 0;
 	scan->bytes = 0;
-	scan->next = 0;
-	while (more)
+	scan->spans_done = 0;
+	scan->position.length = 0;
+	scan->reader->has_enough = false;
+	while (more && !scan->reader->has_enough)
 	{
 		int			entries;
 
 		scan->needed = 0;
 		pgraft_kv_read_lock();
 		record_changes(scan);
-		if (scan->range->keys != NULL)
-			more = look_up_piece(scan, max_entries, max_bytes);
-		else
-			more = scan_piece(scan, max_entries, max_bytes);
+		more = scan_piece(scan, max_entries, max_bytes);
 		pgraft_kv_read_unlock();
 		scan->begun = true;
 		if (scan->reader->one_revision && scan->disturbed && is_large(scan))
@@ -167,8 +167,32 @@ scan_range(Scan *scan, bool locked)
 static bool
 is_large(const Scan *scan)
 {
-	return scan->n_entries + scan->left_out > LOCKED_ENTRIES || scan->bytes > LOCKED_BYTES ||
-		scan->range->n_keys > LOCKED_ENTRIES;
+	return pgraft_kv_is_large(Max(scan->n_entries + scan->left_out, scan->set.n), scan->bytes);
+}
+
+bool
+pgraft_kv_is_large(uint64 keys, uint64 bytes)
+{
+	return keys > LOCKED_ENTRIES || bytes > LOCKED_BYTES;
+}
+
+bool
+pgraft_kv_spans_are_large(const PgraftKvSpans *set)
+{
+	uint64		keys = 0;
+	uint64		bytes = 0;
+
+	for (int i = 0; i < set->n && !pgraft_kv_is_large(keys, bytes); i++)
+	{
+		KvSums		sums;
+
+		pgraft_kv_read_lock();
+		sums = pgraft_kv_span_sums(set->spans[i]);
+		pgraft_kv_read_unlock();
+		keys += sums.keys;
+		bytes += sums.bytes;
+	}
+	return pgraft_kv_is_large(keys, bytes);
 }
 
 /* What was deleted since the last piece may have been in the range. */
@@ -197,27 +221,29 @@ static bool
 scan_piece(Scan *scan, int max_entries, Size max_bytes)
 {
 	const PgraftKvRange *range = scan->range;
-	bool		resumes = scan->begun;
 
-	for (; scan->next < scan->prefixes.n; scan->next++, resumes = false)
+	for (; scan->spans_done < scan->set.n; scan->spans_done++, scan->position.length = 0)
 	{
-		PgraftText	prefix = scan->prefixes.prefixes[scan->next];
-		KvRef		ref = resumes ? pgraft_kv_seek(scan->position, scan->position_length, false) :
-			first_of_prefix(range, prefix);
+		int			next = range->descending ? scan->set.n - 1 - scan->spans_done : scan->spans_done;
+		PgraftKvSpan span = scan->set.spans[next];
 
-		for (; ref != 0; ref = pgraft_kv_next(ref))
+		/* a seek takes time even if it finds nothing */
+		if (max_entries-- <= 0)
+			return true;
+		for (KvRef ref = first_of_span(scan, span); ref != 0;
+			 ref = range->descending ? pgraft_kv_previous(ref) : pgraft_kv_next(ref))
 		{
 			const KvNode *node = pgraft_kv_node(ref);
 
-			if ((range->limit >= 0 && scan->n_entries >= range->limit) ||
-				(!range->own_keys && pgraft_kv_begins_with(node, PGRAFT_OWN_KEYS, 1)))
+			if (range->limit >= 0 && scan->n_entries >= range->limit)
 				return false;
-			if (!pgraft_kv_begins_with(node, prefix.data, prefix.length))
+			if (range->descending ? pgraft_kv_compare(node, span.from) < 0 :
+				pgraft_kv_compare(node, span.to) >= 0)
 				break;
-			if (max_entries-- == 0 || scan->buffer.used >= max_bytes || !take_node(scan, node))
+			if (max_entries-- <= 0 || scan->buffer.used >= max_bytes || !take_node(scan, node))
 			{
-				scan->position_length = node->key_length;
-				pgraft_kv_copy(node, 0, scan->position, node->key_length);
+				scan->position.length = node->key_length;
+				pgraft_kv_copy(node, 0, scan->position.data, node->key_length);
 				return true;
 			}
 		}
@@ -225,39 +251,21 @@ scan_piece(Scan *scan, int max_entries, Size max_bytes)
 	return false;
 }
 
-/* Like scan_piece(), for a range that names its keys. */
-static bool
-look_up_piece(Scan *scan, int max_entries, Size max_bytes)
-{
-	for (; scan->next < scan->range->n_keys; scan->next++)
-	{
-		const char *key = scan->range->keys[scan->next];
-		KvRef		ref;
-
-		if (key[0] == PGRAFT_OWN_KEYS[0])
-			return false;
-		if (max_entries-- == 0 || scan->buffer.used >= max_bytes)
-			return true;
-		if (!pgraft_prefixes_cover(&scan->prefixes, pgraft_text(key, strlen(key))))
-			continue;
-		ref = pgraft_kv_find(key, (uint32) strlen(key));
-		if (ref != 0 && !take_node(scan, pgraft_kv_node(ref)))
-			return true;
-	}
-	return false;
-}
-
 static KvRef
-first_of_prefix(const PgraftKvRange *range, PgraftText prefix)
+first_of_span(const Scan *scan, PgraftKvSpan span)
 {
-	if (range->after != NULL)
-	{
-		int			order = memcmp(range->after, prefix.data, Min(range->after_length, prefix.length));
+	PgraftText	position = pgraft_text(scan->position.data, scan->position.length);
+	KvRef		ref;
 
-		if (order > 0 || (order == 0 && range->after_length >= prefix.length))
-			return pgraft_kv_seek(range->after, range->after_length, true);
+	if (!scan->range->descending)
+	{
+		position = position.length > 0 ? position : span.from;
+		return pgraft_kv_seek(position.data, position.length, false);
 	}
-	return pgraft_kv_seek(prefix.data, prefix.length, false);
+	if (position.length == 0)
+		return pgraft_kv_seek_before(span.to.data, span.to.length);
+	ref = pgraft_kv_find(position.data, position.length);
+	return ref != 0 ? ref : pgraft_kv_seek_before(position.data, position.length);
 }
 
 /* False when there is no space.  A key that is newer than the walk is left out. */
@@ -315,7 +323,7 @@ hand_over(Scan *scan)
 {
 	int			i;
 
-	for (i = 0; i < scan->buffer.n_entries; i++)
+	for (i = 0; i < scan->buffer.n_entries && !scan->reader->has_enough; i++)
 		scan->reader->entry(scan->reader->arg, &scan->buffer.entries[i]);
 	scan->buffer.n_entries = 0;
 }

@@ -9,6 +9,9 @@
  * node has the sums of everything below it, so the size and the digest of a range are
  * known without a walk.
  *
+ * A search from the root mostly waits for memory, and a command looks for each of its keys several
+ * times.  So the worker remembers where its recent searches have ended, and continues from there.
+ *
  * The shape of the tree differs between members, but its contents and sums are equal.
  *
  * Readers hold the store's lock in shared mode.  The consensus worker, which is the only
@@ -26,11 +29,30 @@
 #include "common/pg_prng.h"
 #include "port/pg_bswap.h"
 
+#include "pgraft/bytes.h"
+
 #include "kv_internal.h"
+
+#define N_PLACES 1024			/* many times the keys of a prefetch */
+
+/* Where a search has ended: at its key, or at a neighbor.  It is only a hint. */
+typedef struct Place
+{
+	uint32		hash;			/* of the key */
+	KvRef		ref;
+	uint64		generation;
+} Place;
 
 static inline int compare_key(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
 static int	compare_pieces(const KvNode *node, const char *key, uint32 key_length, bool as_prefix);
+static KvRef search(const char *key, uint32 key_length, int *order);
+static KvRef descend(KvRef ref, const char *key, uint32 key_length, int *order);
+static KvRef climb(KvRef ref, const char *key, uint32 key_length);
+static void remember_place(uint32 hash, KvRef ref);
 static pg_attribute_always_inline void prefetch_block(KvRef ref);
+static KvRef step_aside(KvRef ref, bool forward);
+static void rotate_up(KvRef ref);
+static KvRef *link_to(KvRef ref);
 static void add_sums(KvSums *sums, KvSums more);
 static void subtract_sums(KvSums *sums, KvSums less);
 static KvSums sums_before(const char *key, uint32 key_length, bool as_prefix);
@@ -40,6 +62,11 @@ static void split_tree(KvRef ref, const char *key, uint32 key_length, bool as_pr
 					   KvRef *low, KvRef *high);
 static KvRef merge_trees(KvRef low, KvRef high);
 static KvRef as_root(KvRef ref);
+
+/* Each removal of nodes begins a generation of places.  Only the worker has any. */
+static Place places[N_PLACES];
+static uint64 generation = 0;
+static uint64 searches = 0;		/* from the root */
 
 /* ----------------------------------------------------------------
  * Searching
@@ -96,18 +123,96 @@ compare_pieces(const KvNode *node, const char *key, uint32 key_length, bool as_p
 KvRef
 pgraft_kv_find(const char *key, uint32 key_length)
 {
-	KvRef		ref = pgraft_kv_root->tree;
+	int			order;
+	KvRef		ref = search(key, key_length, &order);
 
-	while (ref != 0)
+	return order == 0 ? ref : 0;
+}
+
+/*
+ * Returns the node with the key, or else the one of which it would become a child, and how that node
+ * compares to the key.  Returns 0 if the tree is empty.
+ */
+static KvRef
+search(const char *key, uint32 key_length, int *order)
+{
+	KvRef		ref = pgraft_kv_root->tree;
+	uint32		hash;
+	const Place *place;
+
+	*order = 0;
+	if (ref == 0)
+		return 0;
+	if (generation == 0)
+		return descend(ref, key, key_length, order);
+	hash = (uint32) pgraft_digest_bytes(0, key, key_length);
+	place = &places[hash % N_PLACES];
+	if (place->generation == generation && place->hash == hash)
+		ref = climb(place->ref, key, key_length);
+	else
+		searches++;
+	ref = descend(ref, key, key_length, order);
+	remember_place(hash, ref);
+	return ref;
+}
+
+static KvRef
+descend(KvRef ref, const char *key, uint32 key_length, int *order)
+{
+	for (;;)
 	{
 		const KvNode *node = pgraft_kv_node(ref);
-		int			order = compare_key(node, key, key_length, false);
+		KvRef		child;
 
-		if (order == 0)
+		*order = compare_key(node, key, key_length, false);
+		child = *order < 0 ? node->right : node->left;
+		if (*order == 0 || child == 0)
+			return ref;
+		ref = child;
+	}
+}
+
+/* Returns this node or an ancestor, so that the key belongs into its subtree. */
+static KvRef
+climb(KvRef ref, const char *key, uint32 key_length)
+{
+	int			order = compare_key(pgraft_kv_node(ref), key, key_length, false);
+	bool		forward = order < 0;
+
+	while (order != 0)
+	{
+		KvRef		bound = step_aside(ref, forward);
+
+		if (bound == 0)
 			break;
-		ref = order < 0 ? node->right : node->left;
+		order = compare_key(pgraft_kv_node(bound), key, key_length, false);
+		if (order != 0 && (order < 0) != forward)
+			break;
+		ref = bound;
 	}
 	return ref;
+}
+
+static void
+remember_place(uint32 hash, KvRef ref)
+{
+	Place	   *place = &places[hash % N_PLACES];
+
+	place->hash = hash;
+	place->ref = ref;
+	place->generation = generation;
+}
+
+void
+pgraft_kv_forget_places(void)
+{
+	generation++;
+}
+
+uint64
+pgraft_kv_store_searches(void)
+{
+	return searches;
 }
 
 /*
@@ -122,16 +227,18 @@ pgraft_kv_store_prefetch(const PgraftText *keys, int n)
 	int			i;
 
 	Assert(n <= PGRAFT_KV_PREFETCH_KEYS);
+	searches += n;
 	for (i = 0; i < n; i++)
 		at[i] = pgraft_kv_root->tree;
 	for (i = 0; searching > 0; i = i + 1 < n ? i + 1 : 0)
 	{
+		KvRef		ref = at[i];
 		const KvNode *node;
 		int			order;
 
-		if (at[i] == 0)
+		if (ref == 0)
 			continue;
-		node = pgraft_kv_node(at[i]);
+		node = pgraft_kv_node(ref);
 		order = compare_key(node, keys[i].data, keys[i].length, false);
 
 		/* a change of the node needs its value, and both children's sums */
@@ -142,8 +249,10 @@ pgraft_kv_store_prefetch(const PgraftText *keys, int n)
 		if (order == 0)
 			prefetch_block(node->next);
 		at[i] = order == 0 ? 0 : order < 0 ? node->right : node->left;
-		if (at[i] == 0)
-			searching--;
+		if (at[i] != 0)
+			continue;
+		remember_place((uint32) pgraft_digest_bytes(0, keys[i].data, keys[i].length), ref);
+		searching--;
 	}
 }
 
@@ -163,6 +272,7 @@ pgraft_kv_seek(const char *key, uint32 key_length, bool after)
 	KvRef		ref = pgraft_kv_root->tree;
 	KvRef		found = 0;
 
+	searches++;
 	while (ref != 0)
 	{
 		const KvNode *node = pgraft_kv_node(ref);
@@ -180,23 +290,56 @@ pgraft_kv_seek(const char *key, uint32 key_length, bool after)
 }
 
 KvRef
+pgraft_kv_seek_before(const char *key, uint32 key_length)
+{
+	int			order;
+	KvRef		ref = search(key, key_length, &order);
+
+	return ref == 0 || order < 0 ? ref : pgraft_kv_previous(ref);
+}
+
+KvRef
 pgraft_kv_next(KvRef ref)
 {
-	const KvNode *node = pgraft_kv_node(ref);
+	KvRef		below = pgraft_kv_node(ref)->right;
 
-	if (node->right != 0)
+	if (below == 0)
+		return step_aside(ref, true);
+	while (pgraft_kv_node(below)->left != 0)
+		below = pgraft_kv_node(below)->left;
+	return below;
+}
+
+KvRef
+pgraft_kv_previous(KvRef ref)
+{
+	KvRef		below = pgraft_kv_node(ref)->left;
+
+	if (below == 0)
+		return step_aside(ref, false);
+	while (pgraft_kv_node(below)->right != 0)
+		below = pgraft_kv_node(below)->right;
+	return below;
+}
+
+/* Returns the nearest ancestor that comes after the node, or before it, or 0. */
+static KvRef
+step_aside(KvRef ref, bool forward)
+{
+	KvRef		parent = pgraft_kv_node(ref)->parent;
+
+	while (parent != 0 && (pgraft_kv_node(parent)->right == ref) == forward)
 	{
-		ref = node->right;
-		while (pgraft_kv_node(ref)->left != 0)
-			ref = pgraft_kv_node(ref)->left;
-		return ref;
+		ref = parent;
+		parent = pgraft_kv_node(ref)->parent;
 	}
-	while (node->parent != 0 && pgraft_kv_node(node->parent)->right == ref)
-	{
-		ref = node->parent;
-		node = pgraft_kv_node(ref);
-	}
-	return node->parent;
+	return parent;
+}
+
+int
+pgraft_kv_compare(const KvNode *node, PgraftText key)
+{
+	return compare_key(node, key.data, key.length, false);
 }
 
 bool
@@ -276,6 +419,15 @@ pgraft_kv_prefix_sums(const char *prefix, uint32 prefix_length)
 	return sums;
 }
 
+KvSums
+pgraft_kv_span_sums(PgraftKvSpan span)
+{
+	KvSums		sums = sums_before(span.to.data, span.to.length, false);
+
+	subtract_sums(&sums, sums_before(span.from.data, span.from.length, false));
+	return sums;
+}
+
 void
 pgraft_kv_set_sums(KvRef ref, KvSums sums)
 {
@@ -301,26 +453,54 @@ void
 pgraft_kv_insert(KvRef ref, const char *key, uint32 key_length)
 {
 	KvNode	   *node = pgraft_kv_node(ref);
-	KvSums		sums = node->sums;
-	KvRef	   *link = &pgraft_kv_root->tree;
-	KvRef		parent = 0;
-	KvRef		low;
-	KvRef		high;
+	int			order;
+	KvRef		above = search(key, key_length, &order);
 
 	node->priority = pg_prng_uint32(&pg_global_prng_state);
-	while (*link != 0 && pgraft_kv_node(*link)->priority >= node->priority)
-	{
-		KvNode	   *above = pgraft_kv_node(*link);
+	node->parent = above;
+	if (above == 0)
+		pgraft_kv_root->tree = ref;
+	else if (order < 0)
+		pgraft_kv_node(above)->right = ref;
+	else
+		pgraft_kv_node(above)->left = ref;
+	for (; above != 0; above = pgraft_kv_node(above)->parent)
+		add_sums(&pgraft_kv_node(above)->sums, node->sums);
+	while (node->parent != 0 && pgraft_kv_node(node->parent)->priority < node->priority)
+		rotate_up(ref);
+}
 
-		add_sums(&above->sums, sums);
-		parent = *link;
-		link = compare_key(above, key, key_length, false) < 0 ? &above->right : &above->left;
-	}
-	split_tree(*link, key, key_length, false, &low, &high);
-	link_child(ref, &node->left, low);
-	link_child(ref, &node->right, high);
-	node->parent = parent;
-	*link = ref;
+/* The node takes the place of its parent, which gets the subtree that lies between them. */
+static void
+rotate_up(KvRef ref)
+{
+	KvNode	   *node = pgraft_kv_node(ref);
+	KvRef		parent = node->parent;
+	KvNode	   *above = pgraft_kv_node(parent);
+	KvRef	   *down = above->left == ref ? &above->left : &above->right;
+	KvRef	   *inner = above->left == ref ? &node->right : &node->left;
+	KvSums		whole = above->sums;
+
+	*link_to(parent) = ref;
+	node->parent = above->parent;
+	unlink_child(above, down);
+	link_child(parent, down, *inner);
+	*inner = parent;
+	above->parent = ref;
+	node->sums = whole;
+}
+
+/* Returns the field that refers to a node of the tree. */
+static KvRef *
+link_to(KvRef ref)
+{
+	KvRef		parent = pgraft_kv_node(ref)->parent;
+
+	if (parent == 0)
+		return &pgraft_kv_root->tree;
+	if (pgraft_kv_node(parent)->left == ref)
+		return &pgraft_kv_node(parent)->left;
+	return &pgraft_kv_node(parent)->right;
 }
 
 void
@@ -332,16 +512,13 @@ pgraft_kv_remove(KvRef ref)
 	KvRef		above;
 	KvRef		rest = merge_trees(node->left, node->right);
 
+	pgraft_kv_forget_places();
+	searches++;					/* the way up takes as long */
 	for (above = parent; above != 0; above = pgraft_kv_node(above)->parent)
 		subtract_sums(&pgraft_kv_node(above)->sums, sums);
 	if (rest != 0)
 		pgraft_kv_node(rest)->parent = parent;
-	if (parent == 0)
-		pgraft_kv_root->tree = rest;
-	else if (pgraft_kv_node(parent)->left == ref)
-		pgraft_kv_node(parent)->left = rest;
-	else
-		pgraft_kv_node(parent)->right = rest;
+	*link_to(ref) = rest;
 	node->left = 0;
 	node->right = 0;
 }
@@ -353,6 +530,8 @@ pgraft_kv_cut(const char *prefix, uint32 prefix_length)
 	KvRef		cut;
 	KvRef		high;
 
+	pgraft_kv_forget_places();
+	searches += 3;
 	split_tree(pgraft_kv_root->tree, prefix, prefix_length, false, &low, &high);
 	split_tree(high, prefix, prefix_length, true, &cut, &high);
 	pgraft_kv_root->tree = as_root(merge_trees(low, high));
@@ -388,7 +567,7 @@ link_child(KvRef ref, KvRef *link, KvRef child)
 /*
  * Two trees out of one: keys before the given one, and the others.  With
  * as_prefix, keys that begin with it are in the first.  As deep as the tree,
- * which is some dozen format versions for any number of keys that fits into memory.
+ * which is some dozen levels for any number of keys that fits into memory.
  */
 static void
 split_tree(KvRef ref, const char *key, uint32 key_length, bool as_prefix,

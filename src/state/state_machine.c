@@ -38,13 +38,19 @@
 
 #include "state_internal.h"
 
+/* The terms of PgraftStateCost.  Only their ratios matter. */
+#define COST_OF_ENTRY 1100
+#define COST_OF_ENTRY_BYTES(n) ((n) * 3 / 2)
+#define COST_OF_SEARCH 850
+#define COST_OF_LOADED_KEY 300
+#define COST_OF_LOADED_BYTE 1
+
 static bool pass_over(uint64 index);
 static bool apply_normal(const struct raft_entry *entry, PgraftApplyResult *result);
 static bool apply_command(const PgraftCommand *command, PgraftApplyResult *result);
 static bool has_taken_effect(const PgraftCommand *command, const PgraftApplyResult *result);
 static bool apply_format_version(uint64 format_version);
 static bool apply_store(const PgraftCommand *command, PgraftApplyResult *result);
-static void prefetch_items(const PgraftStoreCommand *change);
 static void answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome,
 							  PgraftApplyResult *result);
 static void publish(void);
@@ -56,6 +62,7 @@ static bool is_newer = false;	/* see pgraft_state_is_newer() */
 
 /* Counters of this worker's life */
 static PgraftKvStats counters;
+static uint64 applied_cost = 0;
 
 /* ----------------------------------------------------------------
  * Applying
@@ -109,6 +116,7 @@ pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result)
 	MemoryContext context = CurrentMemoryContext;
 	volatile bool applied = true;
 	volatile bool caught = false;
+	uint64		searches = pgraft_kv_store_searches();
 
 	memset(result, 0, sizeof(*result));
 	result->index = entry->index;
@@ -139,6 +147,8 @@ pgraft_state_apply(const struct raft_entry *entry, PgraftApplyResult *result)
 	if (applied)
 	{
 		state.applied_index = entry->index;
+		applied_cost += COST_OF_ENTRY + COST_OF_ENTRY_BYTES(entry->length) +
+			(pgraft_kv_store_searches() - searches) * COST_OF_SEARCH;
 		publish();
 	}
 	pgraft_kv_store_unlock();
@@ -248,8 +258,7 @@ apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 
 	if (!pgraft_command_to_apply(command, state.format_version, &change))
 		return pass_over(result->index);
-	prefetch_items(&change);
-	pgraft_store_apply(&pgraft_kv_store, &change, &outcome);
+	pgraft_kv_store_apply(&change, &outcome);
 	state.revision = pgraft_kv_store.revision;
 	counters.deletes += outcome.deletes;
 	if (command->kind != PGRAFT_COMMAND_KV_CAS)
@@ -259,23 +268,6 @@ apply_store(const PgraftCommand *command, PgraftApplyResult *result)
 	if (command->kind != PGRAFT_COMMAND_STORE && outcome.status <= PGRAFT_STORE_DONE)
 		answer_older_kind(command, &outcome, result);
 	return true;
-}
-
-static void
-prefetch_items(const PgraftStoreCommand *change)
-{
-	PgraftText	keys[PGRAFT_KV_PREFETCH_KEYS];
-	int			n = 0;
-	uint32		i;
-
-	for (i = 0; i < change->n_items && change->n_items > 1; i++)
-	{
-		keys[n++] = change->items[i].key;
-		if (n < PGRAFT_KV_PREFETCH_KEYS && i + 1 < change->n_items)
-			continue;
-		pgraft_kv_store_prefetch(keys, n);
-		n = 0;
-	}
 }
 
 /* Answers are in the state hash, so they must be what older releases answer. */
@@ -307,6 +299,16 @@ answer_older_kind(const PgraftCommand *command, const PgraftStoreResult *outcome
 			result->flag = outcome->deletes > 0;
 			break;
 	}
+}
+
+PgraftStateCost
+pgraft_state_cost(void)
+{
+	PgraftStateCost cost;
+
+	cost.applied = applied_cost;
+	cost.load = pgraft_kv_store_keys() * COST_OF_LOADED_KEY + pgraft_kv_store_used() * COST_OF_LOADED_BYTE;
+	return cost;
 }
 
 uint64
