@@ -544,6 +544,9 @@ void		raft_persisted(struct raft *raft, raft_u64 epoch);
 /* Reports that the host has applied the log up to `index`. */
 void		raft_applied(struct raft *raft, raft_index index);
 
+/* While `hold` is set, updates have no entries to apply.  Everything else goes on. */
+void		raft_hold_apply(struct raft *raft, int hold);
+
 /*
  * Reports that a peer's process is gone: its connection broke, and its host refused a new one.  If it
  * was the leader and fast_detection is on, PreVote begins within a few milliseconds.

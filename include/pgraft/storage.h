@@ -337,18 +337,6 @@ extern void pgraft_snapshot_abort(PgraftSnapshotWriter *writer);
 extern void pgraft_storage_forget(PgraftStorage *storage, raft_index first_kept);
 
 /*
- * Streams the newest durable snapshot's data, checking its CRC over all of it
- * before the first consume() call (two passes), so that a damaged snapshot is
- * never half loaded.  PGRAFT_ERR_NOT_FOUND when there is none.
- */
-extern PgraftErrorCode pgraft_storage_load_snapshot(PgraftStorage *storage,
-													struct raft_snapshot_meta *meta,
-													int (*consume) (void *arg,
-																	const unsigned char *data,
-																	size_t length),
-													void *arg, PgraftError *error);
-
-/*
  * Reads the data of one snapshot in any process, without the storage.  open gives
  * PGRAFT_ERR_NOT_FOUND if the snapshot was replaced; once open, it stays readable.  read
  * checks each block against its CRC; *data is valid until the next call, and *length is 0
@@ -356,11 +344,16 @@ extern PgraftErrorCode pgraft_storage_load_snapshot(PgraftStorage *storage,
  */
 struct PgraftSnapshotReader;
 
-/* Opens the snapshot with this index and term. */
+/* Opens the snapshot with this index and term.  The reader keeps `directory`. */
 extern PgraftErrorCode pgraft_snapshot_open(PgraftIo *io, const char *directory,
 											raft_index index, raft_term term,
 											struct PgraftSnapshotReader **reader,
 											PgraftError *error);
+
+/* Opens the newest durable snapshot of a storage, and sets *index.  PGRAFT_ERR_NOT_FOUND if there is none. */
+extern PgraftErrorCode pgraft_storage_open_snapshot(PgraftStorage *storage, raft_index *index,
+													struct PgraftSnapshotReader **reader,
+													PgraftError *error);
 
 /* Reads and verifies one block. */
 extern PgraftErrorCode pgraft_snapshot_read_block(PgraftIo *io, struct PgraftSnapshotReader *reader,

@@ -269,6 +269,7 @@ struct raft
 	raft_index	commit;
 	raft_index	applied;
 	raft_index	apply_handed;	/* handed to the host, >= applied */
+	int			apply_held;		/* boolean: see raft_hold_apply() */
 	int			removed;
 	struct raft_config config;	/* in force */
 	struct raft_config previous;	/* in force again if config is truncated */

@@ -97,6 +97,12 @@ raft_applied(struct raft *raft, raft_index index)
 	raft->applied = index;
 }
 
+void
+raft_hold_apply(struct raft *raft, int hold)
+{
+	raft->apply_held = hold;
+}
+
 /* ----------------------------------------------------------------
  * The update
  * ----------------------------------------------------------------
@@ -111,12 +117,17 @@ nothing_to_write(const struct raft *raft)
 }
 
 static int
+has_entries_to_apply(const struct raft *raft)
+{
+	return !raft->apply_held && raft->apply_handed < raft->commit && raft->apply_handed == raft->applied;
+}
+
+static int
 has_update(const struct raft *raft)
 {
 	return raft->now_queue.count > 0 || raft->after_queue.count > 0 ||
 		raft->out.count > 0 || raft->n_read_results > 0 || raft->notices != 0 ||
-		!nothing_to_write(raft) ||
-		(raft->apply_handed < raft->commit && raft->apply_handed == raft->applied);
+		!nothing_to_write(raft) || has_entries_to_apply(raft);
 }
 
 /* What was given to the host with the last update is its no more. */
@@ -303,7 +314,7 @@ fill_apply(struct raft *raft, struct raft_update *update)
 	size_t		i;
 	int			from_cache;
 
-	if (raft->apply_handed >= last || raft->apply_handed != raft->applied)
+	if (!has_entries_to_apply(raft))
 		return;
 	if (last - raft->applied > RAFT_APPLY_ENTRIES)
 		last = raft->applied + RAFT_APPLY_ENTRIES;

@@ -217,6 +217,8 @@ typedef struct PgraftSnapshotReader
 	size_t		n_blocks;
 	unsigned char *buffer;
 	size_t		buffer_allocated;
+	const char *directory;		/* for messages; pgraft_snapshot_open() sets
+								 * it */
 } PgraftSnapshotReader;
 
 /*

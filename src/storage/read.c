@@ -362,44 +362,12 @@ pgraft_storage_read_snapshot(void *arg, raft_index index, raft_u64 offset,
 }
 
 PgraftErrorCode
-pgraft_storage_load_snapshot(PgraftStorage *storage, struct raft_snapshot_meta *meta,
-							 int (*consume) (void *arg, const unsigned char *data,
-											 size_t length),
-							 void *arg, PgraftError *error)
+pgraft_storage_open_snapshot(PgraftStorage *storage, raft_index *index, PgraftSnapshotReader **reader,
+							 PgraftError *error)
 {
-	PgraftSnapshotReader reader;
-	raft_u64	offset = 0;
-	unsigned char *block = NULL;
-	PgraftErrorCode code;
-
-	if (storage->snapshot.index == 0)
+	*index = storage->snapshot.index;
+	if (*index == 0)
 		return pgraft_error(error, PGRAFT_ERR_NOT_FOUND, "there is no snapshot");
-	memset(&reader, 0, sizeof(reader));
-	reader.index = storage->snapshot.index;
-	reader.term = storage->snapshot.term;
-	code = pgraft_snapshot_reader_open(storage->io, storage->directory, &reader, error);
-	if (code == PGRAFT_OK)
-		code = pgraft_snapshot_verify(storage->io, storage->directory, &reader, error);
-	if (code == PGRAFT_OK)
-	{
-		*meta = *reader.meta;
-		block = malloc(PGRAFT_SNAPSHOT_BLOCK_BYTES);
-		if (block == NULL)
-			code = pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
-	}
-	while (code == PGRAFT_OK && offset < reader.length)
-	{
-		size_t		n = Min(reader.length - offset, PGRAFT_SNAPSHOT_BLOCK_BYTES);
-
-		code = pgraft_read_at(storage->io, reader.fd, "", block, n,
-							  (off_t) (reader.data_offset + offset), error);
-		if (code == PGRAFT_OK && consume(arg, block, n) != 0)
-			code = pgraft_error(error, PGRAFT_ERR_CORRUPT,
-								"snapshot %lu was refused by its reader",
-								reader.index);
-		offset += n;
-	}
-	free(block);
-	pgraft_snapshot_reader_close(storage->io, &reader);
-	return code;
+	return pgraft_snapshot_open(storage->io, storage->directory, *index, storage->snapshot.term,
+								reader, error);
 }

@@ -465,6 +465,7 @@ pgraft_snapshot_open(PgraftIo *io, const char *directory, raft_index index, raft
 		return pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
 	opened->index = index;
 	opened->term = term;
+	opened->directory = directory;
 	code = pgraft_snapshot_reader_open(io, directory, opened, error);
 	if (code == PGRAFT_OK && (opened->buffer = malloc(PGRAFT_SNAPSHOT_BLOCK_BYTES)) == NULL)
 		code = pgraft_error(error, PGRAFT_ERR_NOMEM, "out of memory");
@@ -480,6 +481,7 @@ pgraft_snapshot_read_block(PgraftIo *io, PgraftSnapshotReader *reader, size_t bl
 						   const unsigned char **data, size_t *length, PgraftError *error)
 {
 	char		name[PGRAFT_NAME_BYTES];
+	char		path[PGRAFT_PATH_BYTES];
 	raft_u64	offset = block * PGRAFT_SNAPSHOT_BLOCK_BYTES;
 	PgraftErrorCode code;
 
@@ -488,11 +490,12 @@ pgraft_snapshot_read_block(PgraftIo *io, PgraftSnapshotReader *reader, size_t bl
 	if (block >= reader->n_blocks)
 		return PGRAFT_OK;
 	pgraft_snapshot_name(name, reader->index, reader->term);
+	pgraft_path(path, reader->directory, name);
 	*length = Min(reader->length - offset, PGRAFT_SNAPSHOT_BLOCK_BYTES);
-	code = pgraft_read_at(io, reader->fd, name, reader->buffer, *length,
+	code = pgraft_read_at(io, reader->fd, path, reader->buffer, *length,
 						  (off_t) (reader->data_offset + offset), error);
 	if (code == PGRAFT_OK && pgraft_crc32c(reader->buffer, *length) != reader->table[block])
-		code = pgraft_corrupt(error, name, reader->data_offset + offset,
+		code = pgraft_corrupt(error, path, reader->data_offset + offset,
 							  "snapshot block checksum does not match");
 	return code;
 }

@@ -64,6 +64,12 @@ pgraft_service_request(PgraftNode *node, const PgraftFrameHeader *header,
 		pgraft_send_reply(node, header->from, request.request, PGRAFT_RESULT_REMOVED, 0, NULL);
 		return 0;
 	}
+	if (node->rebuilding && request.kind != PGRAFT_REQUEST_WHO_IS)
+	{
+		pgraft_send_reply(node, header->from, request.request, PGRAFT_RESULT_BUSY, 0,
+						  "The member is loading its state.");
+		return 0;
+	}
 	if (serve_without_leading(node, header->from, &request))
 		return 0;
 	if (!pgraft_is_leader_here(node))

@@ -36,6 +36,7 @@
 #include "pgraft/raft.h"
 #include "pgraft/removal.h"
 #include "pgraft/request.h"
+#include "pgraft/state_machine.h"
 #include "pgraft/storage.h"
 #include "pgraft/succession.h"
 #include "pgraft/version.h"
@@ -133,6 +134,11 @@ typedef struct PgraftNode
 	PgraftJob  *snapshot_job;	/* records a finished one in the log */
 	struct raft_snapshot_meta *snapshot_meta;
 	PgraftLogSizes log_sizes;
+	PgraftStateCost snapshot_cost;	/* when the newest snapshot began */
+	PgraftStateCost saving_cost;	/* the same for the one in progress */
+	bool		rebuilding;		/* the state is not usable yet: see rebuild.c */
+	bool		is_starting;	/* ...for the first time since the log opened */
+	struct PgraftSnapshotReader *loading;	/* the snapshot that it comes from */
 	unsigned int notices;		/* RAFT_NOTICE_* since the last publishing */
 	raft_id		logged_leader;
 	raft_term	logged_term;
@@ -360,12 +366,6 @@ extern void pgraft_node_join_later(PgraftNode *node, const PgraftError *error);
  */
 extern bool pgraft_node_open(PgraftNode *node, PgraftError *error);
 
-/*
- * Loads the newest snapshot, if there is one, into the state machine.  Returns false and sets *error
- * on failure.
- */
-extern bool pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error);
-
 /* Reads a piece of a snapshot for the engine.  The context is the node. */
 extern int	pgraft_read_snapshot_callback(void *context, raft_index index, raft_u64 offset,
 										  size_t max_bytes, const unsigned char **data,
@@ -500,7 +500,36 @@ extern void pgraft_turn_take_flushed(PgraftNode *node);
  */
 extern void pgraft_turn_housekeeping(PgraftNode *node);
 
+/* ---- rebuild.c ---- */
+
+/*
+ * Begins to replace the state by the newest snapshot, if there is one, and the log that is known to be
+ * committed.  A small snapshot is loaded at once.  Returns false and sets *error on failure.
+ */
+extern bool pgraft_rebuild_begin(PgraftNode *node, PgraftError *error);
+
+/* Gives a new turn its share of loading and applying.  Returns false and sets *error on failure. */
+extern bool pgraft_rebuild_step(PgraftNode *node, PgraftError *error);
+
+/* Takes note of a batch of applied entries.  The turn may then have had its share. */
+extern void pgraft_rebuild_applied(PgraftNode *node);
+
+/* Returns whether work was left for the next turn, so that the loop must not sleep. */
+extern bool pgraft_rebuild_goes_on(const PgraftNode *node);
+
+/* Returns whether the message would make this member the leader before it has its state. */
+extern bool pgraft_rebuild_ignores(const PgraftNode *node, const struct raft_message *message);
+
+/* Gives up, because the log is being closed. */
+extern void pgraft_rebuild_cancel(PgraftNode *node);
+
 /* ---- snapshot.c ---- */
+
+/* A snapshot of such a store costs next to nothing. */
+#define PGRAFT_SMALL_STORE ((uint64) 4 * 1024 * 1024)
+
+/* Returns whether a snapshot is worth its cost now. */
+extern bool pgraft_snapshot_is_due(const PgraftNode *node, const struct raft_status *status);
 
 /*
  * Begins a snapshot at the applied index, and sets *index to where it will be.  If one is in progress

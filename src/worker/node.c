@@ -93,6 +93,7 @@ pgraft_node_close(PgraftNode *node)
 	node->flush = NULL;
 	node->disk_full = false;
 	node->disk_stalled = false;
+	pgraft_rebuild_cancel(node);
 	pgraft_state_save_cancel();
 	node->saving = false;
 	node->snapshot_cancelled = false;

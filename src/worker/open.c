@@ -1,8 +1,8 @@
 /*-------------------------------------------------------------------------
  *
  * open.c
- *	  Opens the member's log: creates the Raft engine, restores it and the state machine
- *	  from disk, and provides the engine's callbacks.
+ *	  Opens the member's log: creates the Raft engine, restores it from disk, and provides
+ *	  its callbacks.  rebuild.c does the same for the state machine.
  *
  * Event loop only.
  *
@@ -17,7 +17,6 @@
 
 #include "storage/ipc.h"
 
-#include "pgraft/kv_store.h"
 #include "pgraft/plain_messages.h"
 #include "pgraft/settings.h"
 #include "pgraft/store_size.h"
@@ -25,7 +24,6 @@
 #include "internal.h"
 
 static bool create_engine(PgraftNode *node, PgraftError *error);
-static int	consume_snapshot(void *arg, const unsigned char *data, size_t length);
 static void release_snapshot(void *context);
 static void *engine_allocate(void *context, size_t size);
 static void engine_release(void *context, void *pointer);
@@ -63,8 +61,6 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 							&node->identity, &node->storage, error) != PGRAFT_OK)
 		return false;
 	pgraft_use_store_size(node->identity.store_size);
-	if (!pgraft_node_load_snapshot(node, error))
-		return false;
 	node->flush = pgraft_flush_start(node->storage, error);
 	if (node->flush == NULL)
 		return false;
@@ -75,6 +71,9 @@ pgraft_node_open(PgraftNode *node, PgraftError *error)
 					 "the log in directory \"%s\" contradicts itself", node->directory);
 		return false;
 	}
+	node->is_starting = true;
+	if (!pgraft_rebuild_begin(node, error))
+		return false;
 	pgraft_storage_stats(node->storage, &stats);
 	ereport(LOG,
 			(errmsg("pgraft member %u opened its log: entries %lu to %lu, snapshot at %lu, %lu bytes read in %lu ms",
@@ -148,43 +147,6 @@ create_engine(PgraftNode *node, PgraftError *error)
 		return false;
 	}
 	return true;
-}
-
-bool
-pgraft_node_load_snapshot(PgraftNode *node, PgraftError *error)
-{
-	struct raft_snapshot_meta *meta = palloc(sizeof(struct raft_snapshot_meta));
-	PgraftErrorCode code;
-	bool		whole;
-
-	pgraft_state_reset();
-	pgraft_state_load_begin();
-	code = pgraft_storage_load_snapshot(node->storage, meta, consume_snapshot, NULL, error);
-	if (code == PGRAFT_ERR_NOT_FOUND)
-	{
-		pgraft_state_reset();
-		pfree(meta);
-		return true;
-	}
-	whole = code == PGRAFT_OK && pgraft_state_load_finish(meta->index);
-	if (code == PGRAFT_OK && !whole)
-		pgraft_error(error, PGRAFT_ERR_CORRUPT,
-					 "the snapshot at index %lu has invalid contents", meta->index);
-	if (!whole && pgraft_state_is_newer())
-		pgraft_format_version_error(error, "the snapshot at index", meta->index);
-	else if (!whole && pgraft_kv_store_too_small())
-		pgraft_error(error, PGRAFT_ERR_CONFIG,
-					 "the key-value store does not fit into \"pgraft.max_store_size\" (%d MB)",
-					 pgraft_store_size());
-	pfree(meta);
-	return whole;
-}
-
-static int
-consume_snapshot(void *arg, const unsigned char *data, size_t length)
-{
-	(void) arg;
-	return pgraft_state_load_piece(data, length) ? 0 : 1;
 }
 
 /* ----------------------------------------------------------------

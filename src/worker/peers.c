@@ -391,7 +391,8 @@ on_frame(void *context, const PgraftFrameHeader *header, const unsigned char *pa
 			if (!pgraft_marks_may_receive(&node->marks, node->raft, header->from, &message))
 				return 0;
 			pgraft_moved_record_commit(node, &message);
-			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message))
+			if (!pgraft_moved_ignores(node, &message) && !pgraft_replaced_ignores(&message) &&
+				!pgraft_rebuild_ignores(node, &message))
 				log_refused(node, &message, raft_receive(node->raft, &message));
 			return 0;
 		case PGRAFT_FRAME_REQUEST:

@@ -204,7 +204,7 @@ pgraft_ha_give_up_lease(PgraftNode *node)
 	bool		is_alive;
 
 	pgraft_ha_fence_now();
-	if (node->raft == NULL || node->net == NULL || node->installing)
+	if (node->raft == NULL || node->net == NULL || node->installing || node->rebuilding)
 		return;
 
 	/* PostmasterIsAlive() waits for a signal that comes later than the wakeup */

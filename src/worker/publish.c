@@ -50,7 +50,8 @@ pgraft_publish(PgraftNode *node, bool force)
 		pg_atomic_write_u32(&pgraft_shared->reset_requested, 0);
 		reset_counters(node);
 	}
-	status->worker_state = node->state;
+	status->worker_state = node->is_starting && node->state == PGRAFT_WORKER_RUNNING ?
+		PGRAFT_WORKER_STARTING : node->state;
 	status->worker_pid = MyProcPid;
 	status->turned_at = node->now;
 	strlcpy(status->failure, node->failure, sizeof(status->failure));
@@ -83,7 +84,7 @@ pgraft_publish(PgraftNode *node, bool force)
 				config->members[i].role == RAFT_WITNESS)
 				status->num_voters++;
 		status->config_index = config->index;
-		status->store_loaded = !node->installing;
+		status->store_loaded = !node->installing && !node->rebuilding;
 		record_contacts(node);
 	}
 	else

@@ -30,8 +30,6 @@
 #include "internal.h"
 
 #define SNAPSHOT_RETRY_MS 10000 /* after one that failed */
-#define SMALL_STORE ((uint64) 4 * 1024 * 1024)	/* a snapshot costs next to
-												 * nothing */
 #define TRIM_INTERVAL_MS 250
 #define HINT_INTERVAL_MS 1000	/* commit hint on disk is at most this old */
 
@@ -45,7 +43,6 @@ static void apply_update(PgraftNode *node, const struct raft_update *update);
 static void take_notice(PgraftNode *node, unsigned notices);
 static void log_state(PgraftNode *node);
 static void load_installed(PgraftNode *node);
-static bool snapshot_is_due(const PgraftNode *node, const struct raft_status *status);
 static raft_index entries_to_keep(const PgraftNode *node, raft_index index);
 static void finish_snapshot(PgraftNode *node, const PgraftFlushDone *done,
 							const PgraftError *error);
@@ -112,7 +109,8 @@ static void
 send_message(PgraftNode *node, const struct raft_message *message)
 {
 	if (node->net != NULL && !pgraft_moved_ignores(node, message) &&
-		!pgraft_replaced_ignores(message) && pgraft_release_fits(node, message->to) &&
+		!pgraft_replaced_ignores(message) && !pgraft_rebuild_ignores(node, message) &&
+		pgraft_release_fits(node, message->to) &&
 		pgraft_marks_may_send(&node->marks, node->raft, message->to, message))
 		(void) pgraft_net_send_message(node->net, message);
 }
@@ -243,7 +241,7 @@ load_installed(PgraftNode *node)
 	pgraft_cancel_snapshot(node);
 	pgraft_publish(node, true); /* that the store is not loaded */
 	node->installing = false;
-	if (!pgraft_node_load_snapshot(node, &error))
+	if (!pgraft_rebuild_begin(node, &error))
 	{
 		pgraft_node_fail(node, &error, "the leader's snapshot cannot be used");
 		return;
@@ -313,6 +311,7 @@ apply_update(PgraftNode *node, const struct raft_update *update)
 		pgraft_service_applied(node, &update->apply[i], &result);
 	}
 	raft_applied(node->raft, update->apply[update->n_apply - 1].index);
+	pgraft_rebuild_applied(node);
 }
 
 static void
@@ -397,6 +396,7 @@ finish_snapshot(PgraftNode *node, const PgraftFlushDone *done, const PgraftError
 		return;
 	}
 	snapshot_failure_logged = false;
+	node->snapshot_cost = node->saving_cost;
 	pgraft_snapshot_publish(done->snapshot);
 	if (raft_compact(node->raft, node->snapshot_meta,
 					 entries_to_keep(node, index), &first_kept) == RAFT_OK)
@@ -442,24 +442,6 @@ forget_log(PgraftNode *node, raft_index first_kept)
 }
 
 /*
- * A snapshot costs what the store takes, so that of a large one waits until the log
- * has grown by as much.
- */
-static bool
-snapshot_is_due(const PgraftNode *node, const struct raft_status *status)
-{
-	PgraftLogSize log;
-	uint64		store = pgraft_kv_store_used();
-
-	if (status->applied_index <= status->snapshot_index)
-		return false;
-	log = pgraft_log_size_since(&node->log_sizes, status->snapshot_index);
-	return Max(log.entries, status->applied_index - status->snapshot_index) >=
-		(uint64) pgraft_snapshot_interval &&
-		(store <= SMALL_STORE || log.bytes >= store);
-}
-
-/*
  * How many entries to keep behind a snapshot.  A member that lacks less than half of what a
  * large store takes is served better by the log, however many entries that are.
  */
@@ -471,7 +453,7 @@ entries_to_keep(const PgraftNode *node, raft_index index)
 	raft_index	keep = Min((raft_index) pgraft_max_log_entries,
 						   pgraft_log_size_within(&node->log_sizes, index, wanted));
 
-	if (pgraft_kv_store_used() > SMALL_STORE)
+	if (pgraft_kv_store_used() > PGRAFT_SMALL_STORE)
 		keep = Max(keep, pgraft_log_size_within(&node->log_sizes, index, cheap));
 	return keep;
 }
@@ -533,14 +515,14 @@ pgraft_turn_housekeeping(PgraftNode *node)
 	pgraft_mistaken_watch(node);
 	pgraft_takeover_step(node);
 	pgraft_message_file_step(node);
-	if (node->raft == NULL || node->installing)
+	if (node->raft == NULL || node->installing || node->rebuilding)
 		return;
 	raft_status(node->raft, &status);
 	watch_leader(node, &status);
 	trim_log(node, &status);
 	if (node->snapshot == NULL && node->snapshot_job == NULL &&
 		node->now >= snapshot_retry_at && !node->disk_full &&
-		snapshot_is_due(node, &status))
+		pgraft_snapshot_is_due(node, &status))
 	{
 		PgraftError error;
 		raft_index	index;

@@ -52,6 +52,8 @@ static void handle_quit(SIGNAL_ARGS);
 static void worker_exit(int code, Datum arg);
 static void event_loop(void);
 static void run_turn(void);
+static void poll_network(void);
+static bool rebuild_state(void);
 static bool still_leads(void);
 static long sleep_time(void);
 static void wait_for_events(void);
@@ -194,18 +196,11 @@ run_turn(void)
 		raft_tick(node.raft, node.now);
 		raft_set_date(node.raft, (raft_time) Max(time(NULL), 0) * 1000);
 	}
-	pgraft_replaced_observe(&node);
-	if (node.net != NULL)
-		pgraft_net_poll(node.net, node.now);
-	if (node.net != NULL && !pgraft_peers_should_listen(&node))
-	{
-		/*
-		 * peers must not take a member that does nothing for one that is
-		 * there
-		 */
-		pgraft_net_destroy(node.net);
-		node.net = NULL;
-	}
+	if (!node.rebuilding)
+		pgraft_replaced_observe(&node);
+	poll_network();
+	if (!rebuild_state())
+		return;
 
 	/* one message then has the new commit index and the new entries */
 	if (still_leads())
@@ -236,7 +231,7 @@ run_turn(void)
 		pgraft_service_step(&node);
 		pgraft_turn_updates(&node);
 		pgraft_peers_refresh(&node);
-	} while (applied != node.status.entries_applied);
+	} while (applied != node.status.entries_applied && !node.rebuilding);
 
 	pgraft_rollback_step(&node);
 	pgraft_prewarm_step(&node);
@@ -249,6 +244,44 @@ run_turn(void)
 	pgraft_turn_snapshot(&node);
 	pgraft_publish(&node, false);
 	show_state();
+}
+
+static void
+poll_network(void)
+{
+	if (node.net != NULL)
+		pgraft_net_poll(node.net, node.now);
+	if (node.net != NULL && !pgraft_peers_should_listen(&node))
+	{
+		/*
+		 * peers must not take a member that does nothing for one that is
+		 * there
+		 */
+		pgraft_net_destroy(node.net);
+		node.net = NULL;
+	}
+}
+
+/* Returns whether the state may be used.  If not, it has done the rest of the turn. */
+static bool
+rebuild_state(void)
+{
+	PgraftError error;
+
+	if (!pgraft_rebuild_step(&node, &error))
+		pgraft_node_fail(&node, &error, "its state cannot be used");
+	if (node.rebuilding)
+		pgraft_turn_updates(&node);
+	if (!node.rebuilding)
+		return true;
+	pgraft_peers_refresh(&node);
+	pgraft_rollback_step(&node);
+	if (node.net != NULL)
+		pgraft_net_flush(node.net);
+	pgraft_node_watch_disk(&node);
+	pgraft_queue_wake_answered();
+	pgraft_publish(&node, false);
+	return false;
 }
 
 /* Whether this member leads in the same term as at the end of the last turn. */
@@ -269,7 +302,7 @@ sleep_time(void)
 	raft_time	now = pgraft_monotonic_ms();
 	raft_time	deadline = node.now + MAX_SLEEP_MS;
 
-	if (pgraft_turn_snapshot_goes_on(&node))
+	if (pgraft_turn_snapshot_goes_on(&node) || pgraft_rebuild_goes_on(&node))
 		return 0;
 	if (node.raft != NULL && !node.installing)
 		deadline = Min(deadline, raft_next_deadline(node.raft));

@@ -24,6 +24,7 @@
 #include "../../src/storage/format.h"
 
 #include "image.h"
+#include "whole_snapshot.h"
 
 #undef fprintf
 #undef snprintf
@@ -207,7 +208,7 @@ check_read_back(PgraftStorage *storage, const Seen *seen)
 	}
 	demand(pgraft_storage_read_entries(storage, want, 1, 1, entries, &n) ==
 		   RAFT_E_UNAVAILABLE, "an entry beyond the end");
-	code = pgraft_storage_load_snapshot(storage, &meta, consume, &sum, &error);
+	code = read_whole_snapshot(storage, &meta, consume, &sum, &error);
 	if (seen->snapshot == 0)
 		demand(code == PGRAFT_ERR_NOT_FOUND, "a snapshot that was not delivered");
 	else

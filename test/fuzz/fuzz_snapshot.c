@@ -22,6 +22,7 @@
 #include "../../src/storage/internal.h"
 
 #include "image.h"
+#include "whole_snapshot.h"
 
 #undef snprintf
 
@@ -206,7 +207,7 @@ read_file(PgraftStorage *storage, const ImageFile *file, Input *input)
 	expected.data = file->data + begin;
 	expected.length = length;
 	expected.offset = 0;
-	code = pgraft_storage_load_snapshot(storage, &meta, compare_data, &expected, &error);
+	code = read_whole_snapshot(storage, &meta, compare_data, &expected, &error);
 	if (code == PGRAFT_OK)
 		demand(expected.offset == length, "a snapshot was not loaded to its end");
 	else
@@ -291,8 +292,8 @@ demand_snapshot(PgraftStorage *storage, const struct raft_snapshot_meta *wanted)
 	expected.data = sent;
 	expected.length = n_sent;
 	expected.offset = 0;
-	demand(pgraft_storage_load_snapshot(storage, &meta, compare_sent, &expected,
-										&error) == PGRAFT_OK &&
+	demand(read_whole_snapshot(storage, &meta, compare_sent, &expected,
+							   &error) == PGRAFT_OK &&
 		   expected.offset == n_sent, "an installed snapshot cannot be loaded");
 	demand(memcmp(&meta, wanted, sizeof(meta)) == 0,
 		   "an installed snapshot has another head");

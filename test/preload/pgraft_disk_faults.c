@@ -78,6 +78,7 @@ typedef struct Control
 	/* written by the test */
 	int64_t		stall_checkpoints;	/* no checkpoint or restartpoint ends
 									 * while this is not 0 */
+	int64_t		read_delay_ms;	/* each read of a snapshot takes so long */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
@@ -107,6 +108,7 @@ static int	n_failed_files = 0;
 
 static int	(*real_fdatasync) (int) = NULL;
 static int	(*real_fsync) (int) = NULL;
+static ssize_t (*real_pread) (int, void *, size_t, off_t) = NULL;
 static ssize_t (*real_write) (int, const void *, size_t) = NULL;
 static ssize_t (*real_pwrite) (int, const void *, size_t, off_t) = NULL;
 static ssize_t (*real_pwritev) (int, const struct iovec *, int, off_t) = NULL;
@@ -125,6 +127,7 @@ set_up(void)
 	/* a pointer to a function does not fit into one to an object in ISO C */
 	*(void **) &real_fdatasync = next_function("fdatasync");
 	*(void **) &real_fsync = next_function("fsync");
+	*(void **) &real_pread = next_function("pread");
 	*(void **) &real_write = next_function("write");
 	*(void **) &real_pwrite = next_function("pwrite");
 	*(void **) &real_pwritev = next_function("pwritev");
@@ -391,6 +394,18 @@ syncfs(int fd)
 		return real_syncfs(fd);
 	errno = EIO;
 	return -1;
+}
+
+ssize_t
+pread(int fd, void *buffer, size_t n, off_t offset)
+{
+	char		path[PATH_MAX];
+
+	if (real_pread == NULL)
+		set_up();
+	if (control != NULL && control->read_delay_ms > 0 && file_name(fd, path) > 0 && strstr(path, "/snapshot-") != NULL)
+		sleep_ns((long) control->read_delay_ms * 1000000L);
+	return real_pread(fd, buffer, n, offset);
 }
 
 ssize_t

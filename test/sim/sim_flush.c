@@ -20,6 +20,7 @@
 #include <string.h>
 
 #include "sim.h"
+#include "whole_snapshot.h"
 
 #define RETRY_DELAY (20 * SIM_MS)
 
@@ -333,7 +334,7 @@ sim_load_machine(SimWorld *world, SimNode *node)
 	int			loaded = 1;
 
 	error.message[0] = '\0';
-	code = pgraft_storage_load_snapshot(node->storage, meta, collect, &buffer, &error);
+	code = read_whole_snapshot(node->storage, meta, collect, &buffer, &error);
 	if (sim_node_check_disk(world, node))
 		loaded = 0;
 	else if (code == PGRAFT_OK)

@@ -19,6 +19,7 @@
 #include <string.h>
 
 #include "sim_check.h"
+#include "whole_snapshot.h"
 
 #define LIVES 16
 #define STEPS 250				/* per life */
@@ -466,7 +467,7 @@ flip_bit(Workshop *shop)
 					  shop->record->durable.last);
 	else
 	{
-		code = pgraft_storage_load_snapshot(storage, meta, ignore_data, NULL, &error);
+		code = read_whole_snapshot(storage, meta, ignore_data, NULL, &error);
 		if (code == PGRAFT_OK && meta->index != shop->record->recovered.snapshot_index)
 			sim_violation(world, "damage", "%s: loads snapshot %lu, recovered %lu", where,
 						  meta->index, shop->record->recovered.snapshot_index);

@@ -13,6 +13,7 @@
 #include "pgraft/platform.h"
 
 #include "storage_fixture.h"
+#include "whole_snapshot.h"
 
 #define MAX_STEP_ENTRIES 16
 #define ENTRY_BYTES 1024
@@ -556,8 +557,8 @@ fixture_check_snapshot(Fixture *f, const LogModel *model)
 
 	memset(&loaded, 0, sizeof(loaded));
 	loaded.index = model->snapshot;
-	code = pgraft_storage_load_snapshot(f->storage, &meta, consume, &loaded,
-										&f->error);
+	code = read_whole_snapshot(f->storage, &meta, consume, &loaded,
+							   &f->error);
 	if (model->snapshot == 0)
 		return code == PGRAFT_ERR_NOT_FOUND ? 0 : -1;
 	if (code != PGRAFT_OK)

@@ -344,6 +344,30 @@ during_membership_change(void)
 	cluster_destroy(cluster);
 }
 
+/* A host that loads its snapshot in steps must not get the entries after it. */
+static void
+held_entries_are_stored(void)
+{
+	Cluster    *cluster = small_chunks(3, 7, 100);
+	raft_id		leader = cluster_elect(cluster);
+	raft_id		held = leader % 3 + 1;
+	raft_index	before;
+	raft_index	last;
+
+	cluster_run(cluster, T);
+	before = cluster_status(cluster, held)->applied_index;
+	raft_hold_apply(cluster->nodes[held].raft, 1);
+	last = propose_many(cluster, leader, 20);
+	cluster_run(cluster, T);
+	is_u64(cluster_status(cluster, held)->commit_index, last, "a member that holds entries back follows the leader");
+	is_u64(cluster_status(cluster, held)->applied_index, before, "it gets none to apply");
+	raft_hold_apply(cluster->nodes[held].raft, 0);
+	cluster_flush(cluster, held);
+	is_u64(cluster_status(cluster, held)->applied_index, last, "it gets them when it lets go");
+	NO_RULE_BROKEN(cluster);
+	cluster_destroy(cluster);
+}
+
 static void
 compaction_bounds(void)
 {
@@ -644,6 +668,7 @@ main(void)
 	matching_entries_are_kept();
 	conflicting_log_is_dropped();
 	during_membership_change();
+	held_entries_are_stored();
 	compaction_bounds();
 	crash_during_install();
 	leader_changes_during_transfer();

@@ -22,6 +22,7 @@
 
 #include "storage_fixture.h"
 #include "tap.h"
+#include "whole_snapshot.h"
 
 static Fixture f;
 
@@ -245,7 +246,7 @@ readers(void)
 	int			records;
 
 	setup(fixture_short_steps);
-	is_u64(pgraft_storage_load_snapshot(f.storage, &meta, objects_data, NULL, &f.error),
+	is_u64(read_whole_snapshot(f.storage, &meta, objects_data, NULL, &f.error),
 		   PGRAFT_ERR_CORRUPT, "a reader may refuse a snapshot");
 	fixture_close(&f);
 	recovery.context = &objection;

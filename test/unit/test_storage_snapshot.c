@@ -18,6 +18,7 @@
 
 #include "storage_fixture.h"
 #include "tap.h"
+#include "whole_snapshot.h"
 
 #define BIG_BYTES 200000
 #define NAME_10_1 FIXTURE_DIRECTORY "/snapshot-000000000000000a-0000000000000001"
@@ -300,7 +301,7 @@ test_load_damaged(void)
 	setup();
 	is_u64(send_chunk(50, 2, 0, 1003, 1003, 1), PGRAFT_OK,
 		   "a snapshot is installed before its file is damaged");
-	is_u64(pgraft_storage_load_snapshot(f.storage, &meta, refuse, NULL, &f.error),
+	is_u64(read_whole_snapshot(f.storage, &meta, refuse, NULL, &f.error),
 		   PGRAFT_ERR_CORRUPT, "a reader may refuse a snapshot");
 	data = faulty_disk_data(f.disk, NAME_50_2, &size);
 	ok(data != NULL && size > 1003, "the file of the snapshot has %zu bytes", size);
@@ -311,8 +312,8 @@ test_load_damaged(void)
 
 		memset(&consumed, 0, sizeof(consumed));
 		faulty_disk_flip(f.disk, NAME_50_2, offset, 0x20);
-		code = pgraft_storage_load_snapshot(f.storage, &meta, consume, &consumed,
-											&f.error);
+		code = read_whole_snapshot(f.storage, &meta, consume, &consumed,
+								   &f.error);
 		if (code == PGRAFT_ERR_CORRUPT)
 		{
 			refused++;
@@ -331,7 +332,7 @@ test_load_damaged(void)
 	for (offset = 0; offset < size; offset++)
 	{
 		faulty_disk_cut(f.disk, NAME_50_2, size - 1 - offset);
-		if (pgraft_storage_load_snapshot(f.storage, &meta, consume, &half, &f.error) !=
+		if (read_whole_snapshot(f.storage, &meta, consume, &half, &f.error) !=
 			PGRAFT_ERR_CORRUPT)
 			wrong++;
 	}

@@ -15,7 +15,8 @@ use PgraftSystem qw(append);
 # What a test may do to the disk of a member, and what it can count; the order of
 # the fields of struct Control in test/preload/pgraft_disk_faults.c.
 my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots fail_snapshots
-  waiting syncs failed retried refused shortened stall_wal no_room fail_syncfs latency_ms startup_syncs stall_checkpoints);
+  waiting syncs failed retried refused shortened stall_wal no_room fail_syncfs latency_ms startup_syncs stall_checkpoints
+  read_delay_ms);
 
 my %disk_states = (
 	healthy => {},
