@@ -87,12 +87,21 @@ sub succeeded
 	return $? == 0;
 }
 
+# Returns the number of a system call, or undef if Perl does not know it.
+sub call_number
+{
+	my ($name) = @_;
+
+	return scalar eval { require 'syscall.ph'; __PACKAGE__->can("SYS_$name")->() };    ## no critic (RequireBarewordIncludes)
+}
+
 # Makes a system call with numbers as arguments, and returns whether it succeeded.
 sub call
 {
 	my ($name, @numbers) = @_;
+	my $number = call_number($name);
 
-	return eval { require 'syscall.ph'; syscall(__PACKAGE__->can("SYS_$name")->(), @numbers) == 0 };    ## no critic (RequireBarewordIncludes)
+	return defined $number && syscall($number, @numbers) == 0;
 }
 
 # Turns a value of $? into an exit code as a shell does, so that a crash is no success.

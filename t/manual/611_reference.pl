@@ -15,6 +15,7 @@ use PgraftReference qw(fill handwritten);
 use PgraftReference::Catalog;
 use PgraftReference::Programs;
 use PgraftReference::Sources;
+use PgraftScale::Rows;
 use PostgreSQL::Test::Utils;
 use Test::More;
 
@@ -56,6 +57,7 @@ hidden_settings();
 error_codes();
 files_and_names();
 routes();
+none('bench/scale times each command, view, function and route', PgraftScale::Rows->new($cluster->source('bench/scale.rows'))->faults($cluster));
 sql_examples($_) for qw(sql views);
 http_examples();
 done_testing();
@@ -197,6 +199,7 @@ sub routes
 {
 	my $text = page('http-api');
 	my @changing = PgraftReference::Sources::changing_routes();
+none('bench/scale times each command, view, function and route', PgraftScale::Rows->new($cluster->source('bench/scale.rows'))->faults($cluster));
 	my @paths = (PgraftReference::Sources::reading_paths(), map { (split)[1] } @changing);
 
 	same('the changes of http-api.md', [ $text =~ m{^### ((?!GET)[A-Z]+ /\w+)$}mg ], \@changing);
