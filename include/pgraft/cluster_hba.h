@@ -72,6 +72,9 @@ struct HbaLine;
 /* Returns the first rule that matches the login, or NULL. */
 extern const struct HbaLine *pgraft_find_hba_rule(const List *rules, const PgraftLogin *login);
 
+/* Returns whether the rule matches the login. */
+extern bool pgraft_hba_matches_login(const struct HbaLine *rule, const PgraftLogin *login);
+
 /* Returns whether the rule's method checks the password that the role has in PostgreSQL. */
 extern bool pgraft_hba_asks_for_password(const struct HbaLine *rule);
 
@@ -86,6 +89,12 @@ extern bool pgraft_hba_matches_address(const struct HbaLine *rule, const PgraftL
 
 /* Returns whether a token is this word, without quotes. */
 extern bool pgraft_hba_is_keyword(const struct AuthToken *token, const char *keyword);
+
+/* Returns whether a token is a regular expression. */
+extern bool pgraft_hba_is_pattern(const struct AuthToken *token);
+
+/* Returns whether a token among a rule's roles is a name, and not "all", a group or a pattern. */
+extern bool pgraft_hba_names_one_role(const struct AuthToken *token);
 
 /* Returns whether the rule applies to the role, directly or through a group. */
 extern bool pgraft_hba_matches_role(const struct HbaLine *rule, const char *role);

@@ -28,6 +28,7 @@
 
 #include "pgraft/client_filter.h"
 #include "pgraft/compat.h"
+#include "pgraft/hba_index.h"
 #include "pgraft/hba_text.h"
 
 /* A rule, as it concerns the clients of one proxy. */
@@ -67,13 +68,14 @@ typedef struct Filter
 
 static Rule *make_rule(const HbaLine *line, const PgraftLogin *proxy);
 static bool is_marked(const HbaLine *line);
-static void restrict_roles(Filter *filter, const List *rules, int last, Names roles);
+static void restrict_marked_roles(Filter *filter, const List *rules);
+static void restrict_roles(Filter *filter, const List *rules, const Bitmapset *candidates, int last,
+						   Names roles);
 static void add_own_verdict(Filter *filter, const Rule *rule, Names among);
 static void add_lines(Filter *filter, const HbaLine *rule, Names among, Line line);
 static void add_line(Filter *filter, Line line);
 static Names roles_of(Filter *filter, const HbaLine *rule, Names among);
 static List *add_name(List *names, const char *name);
-static bool is_pattern(const AuthToken *token);
 static bool has_name(Names names, const char *name);
 static void append_names(StringInfo text, Names names);
 
@@ -150,25 +152,14 @@ is_marked(const HbaLine *line)
 	return line->auth_method != uaReject && strstr(line->rawline, PGRAFT_HBA_CLIENT_NETWORK) != NULL;
 }
 
-/* The restricted roles come first, each with the rules up to its last marked one. */
 List *
 pgraft_make_filter(const PgraftResolvedRules *resolved)
 {
 	Filter		filter = {0};
-	Names		restricted = {0};
 	Line		admission = {.type = ctHost, .networks = pgraft_all_networks()};
 	ListCell   *cell;
 
-	for (int i = list_length(resolved->rules) - 1; i >= 0 && !restricted.is_all; i--)
-	{
-		const Rule *rule = list_nth(resolved->rules, i);
-		Names		roles = rule->is_marked ? roles_of(&filter, rule->line, everybody) : (Names) {0};
-
-		roles.list = list_difference(roles.list, restricted.list);
-		if (roles.is_all || roles.list != NIL)
-			restrict_roles(&filter, resolved->rules, i, roles);
-		restricted = (Names) {roles.is_all, list_concat(restricted.list, roles.list)};
-	}
+	restrict_marked_roles(&filter, resolved->rules);
 	foreach(cell, resolved->rules)
 	{
 		const Rule *rule = lfirst(cell);
@@ -184,13 +175,56 @@ pgraft_make_filter(const PgraftResolvedRules *resolved)
 	return filter.lines;
 }
 
-/* Adds lines that refuse these roles unless one of the rules up to `last` admits the client itself. */
+/* Adds the lines for the restricted roles, each with the rules up to its last marked one. */
 static void
-restrict_roles(Filter *filter, const List *rules, int last, Names roles)
+restrict_marked_roles(Filter *filter, const List *rules)
+{
+	HASHCTL		options = {.keysize = PGRAFT_ROLE_KEY_SIZE, .entrysize = PGRAFT_ROLE_KEY_SIZE};
+	HTAB	   *restricted;
+	List	   *lines = NIL;
+	PgraftRuleIndex *index;
+	ListCell   *cell;
+
+	options.hcxt = CurrentMemoryContext;
+	restricted = hash_create("pgraft restricted roles", 16, &options, HASH_ELEM | HASH_STRINGS | HASH_CONTEXT);
+	foreach(cell, rules)
+		lines = lappend(lines, unconstify(HbaLine *, ((Rule *) lfirst(cell))->line));
+	index = pgraft_index_rules(lines);
+	for (int i = list_length(rules) - 1; i >= 0; i--)
+	{
+		const Rule *rule = list_nth(rules, i);
+		Names		marked = rule->is_marked ? roles_of(filter, rule->line, everybody) : (Names) {0};
+		Names		roles = {0};
+		Bitmapset  *candidates = NULL;
+
+		if (marked.is_all)
+		{
+			restrict_roles(filter, rules, bms_add_range(NULL, 0, i), i, everybody);
+			return;
+		}
+		foreach(cell, marked.list)
+		{
+			bool		found;
+
+			(void) hash_search(restricted, strVal(lfirst(cell)), HASH_ENTER, &found);
+			if (found)
+				continue;
+			roles.list = lappend(roles.list, lfirst(cell));
+			candidates = pgraft_add_rules_of_role(candidates, index, strVal(lfirst(cell)));
+		}
+		if (roles.list != NIL)
+			restrict_roles(filter, rules, candidates, i, roles);
+		bms_free(candidates);
+	}
+}
+
+/* Adds lines that refuse these roles unless one of the candidates up to `last` admits the client itself. */
+static void
+restrict_roles(Filter *filter, const List *rules, const Bitmapset *candidates, int last, Names roles)
 {
 	Line		refusal = {ctHost, everybody, false, roles, pgraft_all_networks(), true};
 
-	for (int i = 0; i <= last; i++)
+	for (int i = -1; (i = bms_next_member(candidates, i)) >= 0 && i <= last;)
 	{
 		Rule		rule = *(Rule *) list_nth(rules, i);
 
@@ -235,7 +269,7 @@ add_lines(Filter *filter, const HbaLine *rule, Names among, Line line)
 			line.has_own_database = true;
 		else if (pgraft_hba_is_keyword(token, "samerole") || pgraft_hba_is_keyword(token, "samegroup"))
 			has_groups = true;
-		else if (is_pattern(token))
+		else if (pgraft_hba_is_pattern(token))
 			has_patterns = true;
 		else if (!pgraft_hba_is_keyword(token, "replication"))
 			line.databases.list = add_name(line.databases.list, token->string);
@@ -293,7 +327,7 @@ roles_of(Filter *filter, const HbaLine *rule, Names among)
 			return among;
 		if (!among.is_all)
 			continue;
-		if (!is_pattern(token) && (token->quoted || token->string[0] != '+'))
+		if (pgraft_hba_names_one_role(token))
 			roles.list = add_name(roles.list, token->string);
 		else if (filter->all_roles != NIL)
 			candidates = filter->all_roles;
@@ -334,13 +368,6 @@ add_name(List *names, const char *name)
 	return strchr(name, '\n') != NULL ? names : lappend(names, makeString(pstrdup(name)));
 }
 
-/* Returns whether a token is a regular expression. */
-static bool
-is_pattern(const AuthToken *token)
-{
-	return PGRAFT_HBA_HAS_REGEX && token->string[0] == '/';
-}
-
 bool
 pgraft_filter_admits(const List *filter, const PgraftLogin *client)
 {
@@ -362,7 +389,12 @@ pgraft_filter_admits(const List *filter, const PgraftLogin *client)
 static bool
 has_name(Names names, const char *name)
 {
-	return names.is_all || list_member(names.list, makeString(unconstify(char *, name)));
+	ListCell   *cell;
+
+	foreach(cell, names.list)
+		if (strcmp(strVal(lfirst(cell)), name) == 0)
+		return true;
+	return names.is_all;
 }
 
 char *

@@ -252,15 +252,17 @@ pgraft_find_hba_rule(const List *rules, const PgraftLogin *login)
 	ListCell   *cell;
 
 	foreach(cell, rules)
-	{
-		const HbaLine *rule = lfirst(cell);
-
-		if (matches_type(rule, login) && pgraft_hba_matches_database(rule, login->database, login->role) &&
-			pgraft_hba_matches_role(rule, login->role) &&
-			(rule->conntype == ctLocal || pgraft_hba_matches_address(rule, login)))
-			return rule;
-	}
+		if (pgraft_hba_matches_login(lfirst(cell), login))
+		return lfirst(cell);
 	return NULL;
+}
+
+bool
+pgraft_hba_matches_login(const HbaLine *rule, const PgraftLogin *login)
+{
+	return matches_type(rule, login) && pgraft_hba_matches_database(rule, login->database, login->role) &&
+		pgraft_hba_matches_role(rule, login->role) &&
+		(rule->conntype == ctLocal || pgraft_hba_matches_address(rule, login));
 }
 
 static bool
@@ -353,10 +355,23 @@ pgraft_hba_matches_role(const HbaLine *rule, const char *role)
 static bool
 matches_name(const AuthToken *token, const char *name)
 {
-	if (PGRAFT_HBA_HAS_REGEX && token->string[0] == '/')
+	if (pgraft_hba_is_pattern(token))
 		return RE_compile_and_execute(cstring_to_text(token->string + 1), unconstify(char *, name),
 									  (int) strlen(name), REG_ADVANCED, C_COLLATION_OID, 0, NULL);
 	return pgraft_hba_is_keyword(token, "all") || strcmp(token->string, name) == 0;
+}
+
+bool
+pgraft_hba_is_pattern(const AuthToken *token)
+{
+	return PGRAFT_HBA_HAS_REGEX && token->string[0] == '/';
+}
+
+bool
+pgraft_hba_names_one_role(const AuthToken *token)
+{
+	return !pgraft_hba_is_pattern(token) &&
+		(token->quoted || (token->string[0] != '+' && strcmp(token->string, "all") != 0));
 }
 
 bool

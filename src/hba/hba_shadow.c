@@ -24,10 +24,10 @@
 #include "libpq/ifaddr.h"
 #include "miscadmin.h"
 
-#include "pgraft/cluster_hba.h"
 #include "pgraft/compat.h"
+#include "pgraft/hba_index.h"
 
-/* Each rule is compared with all earlier ones.  This is enough for 3,000 rules. */
+/* A rule is compared with the earlier ones for its roles.  This is enough for 3,000 rules of one role. */
 #define MAX_COMPARISONS 5000000
 
 typedef enum Transport
@@ -48,8 +48,17 @@ typedef struct Case
 	int			family;
 } Case;
 
-static const HbaLine *find_shadow(const List *rules, const HbaLine *rule);
-static bool cover_connections(const List *rules, Case *part, int *first);
+typedef struct Search
+{
+	const PgraftRuleIndex *index;
+	int			position;		/* of the rule that is checked */
+	int			first;			/* of the earlier rules that cover a part of
+								 * it */
+	int			comparisons;
+} Search;
+
+static const HbaLine *find_shadow(Search *search);
+static bool cover_connections(Search *search, const Bitmapset *candidates, Case *part);
 static bool covers(const HbaLine *earlier, const Case *part);
 static bool takes_transport(const HbaLine *rule, Transport transport);
 static bool is_network(const HbaLine *rule);
@@ -58,14 +67,12 @@ static bool covers_host_name(const char *earlier, const char *name);
 static const uint8 *bytes_of(const struct sockaddr_storage *address, int family, size_t *length);
 static bool covers_database(const HbaLine *earlier, const Case *part);
 static bool covers_role(const HbaLine *earlier, const AuthToken *role);
-static bool names_one_role(const AuthToken *role);
-static bool is_pattern(const AuthToken *token);
 static bool has_token(const List *tokens, const char *string, bool quoted);
 
 void
 pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan)
 {
-	int			comparisons = 0;
+	Search		search = {.index = pgraft_index_rules(plan->rules)};
 	ListCell   *cell;
 
 	foreach(cell, plan->rules)
@@ -77,15 +84,15 @@ pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan)
 		CHECK_FOR_INTERRUPTS();
 		if (!pgraft_hba_is_shared(plan, file, rule->linenumber))
 			continue;
-		comparisons += foreach_current_index(cell);
-		if (comparisons > MAX_COMPARISONS)
+		if (search.comparisons > MAX_COMPARISONS)
 		{
 			ereport(WARNING,
 					(errmsg("there are too many rules to check whether each one can match"),
 					 errdetail("The check has stopped at %s.", pgraft_name_hba_line(plan, file, rule->linenumber))));
 			return;
 		}
-		first = find_shadow(plan->rules, rule);
+		search.position = foreach_current_index(cell);
+		first = find_shadow(&search);
 		if (first != NULL)
 			ereport(WARNING,
 					(errmsg("%s can never match", pgraft_name_hba_line(plan, file, rule->linenumber)),
@@ -100,50 +107,61 @@ pgraft_warn_of_shadowed_rules(const PgraftHbaPlan *plan)
 
 /* Returns the first of the earlier rules that together cover the rule, or NULL if it can match. */
 static const HbaLine *
-find_shadow(const List *rules, const HbaLine *rule)
+find_shadow(Search *search)
 {
+	const HbaLine *rule = list_nth(search->index->rules, search->position);
 	Case		part = {.rule = rule};
-	int			first = list_length(rules);
+	bool		is_covered = true;
 	ListCell   *database;
 	ListCell   *role;
 
-	foreach(database, rule->databases)
+	search->first = search->position;
+	foreach(role, rule->roles)
 	{
-		foreach(role, rule->roles)
+		Bitmapset  *candidates;
+
+		part.role = lfirst(role);
+		candidates = pgraft_add_rules_of_role(NULL, search->index, part.role->string);
+		foreach(database, rule->databases)
 		{
 			part.database = lfirst(database);
-			part.role = lfirst(role);
-			if (!cover_connections(rules, &part, &first))
-				return NULL;
+			is_covered = is_covered && cover_connections(search, candidates, &part);
 		}
+		bms_free(candidates);
+		if (!is_covered)
+			return NULL;
 	}
-	return first < list_length(rules) ? list_nth(rules, first) : NULL;
+	return search->first < search->position ? list_nth(search->index->rules, search->first) : NULL;
 }
 
 /*
  * Returns whether earlier rules cover each kind of connection of this database and role.  Lowers
- * *first to the position of such a rule.
+ * search->first to the position of such a rule.
  */
 static bool
-cover_connections(const List *rules, Case *part, int *first)
+cover_connections(Search *search, const Bitmapset *candidates, Case *part)
 {
 	static const int families[] = {AF_INET, AF_INET6};
 
 	for (int transport = TRANSPORT_SOCKET; transport <= TRANSPORT_GSS; transport++)
 		for (size_t i = 0; i < lengthof(families); i++)
 		{
-			int			position = 0;
+			int			position = -1;
 
 			part->transport = (Transport) transport;
 			part->family = families[i];
 			if (!takes_transport(part->rule, part->transport) ||
 				(is_network(part->rule) && part->rule->addr.ss_family != part->family))
 				continue;
-			while (list_nth(rules, position) != part->rule && !covers(list_nth(rules, position), part))
-				position++;
-			if (list_nth(rules, position) == part->rule)
-				return false;
-			*first = Min(*first, position);
+			do
+			{
+				/* the rule itself is among the candidates */
+				position = bms_next_member(candidates, position);
+				if (position == search->position)
+					return false;
+				search->comparisons++;
+			} while (!covers(list_nth(search->index->rules, position), part));
+			search->first = Min(search->first, position);
 		}
 	return true;
 }
@@ -234,7 +252,7 @@ static bool
 covers_database(const HbaLine *earlier, const Case *part)
 {
 	const AuthToken *database = part->database;
-	const char *role = names_one_role(part->role) ? part->role->string : "";
+	const char *role = pgraft_hba_names_one_role(part->role) ? part->role->string : "";
 	const char *keyword = database->quoted ? "" : database->string;
 
 	if (strcmp(keyword, "replication") == 0)
@@ -245,7 +263,7 @@ covers_database(const HbaLine *earlier, const Case *part)
 	if (strcmp(keyword, "sameuser") == 0)
 		return role[0] != '\0' && pgraft_hba_matches_database(earlier, role, role);
 	return strcmp(keyword, "all") != 0 && strcmp(keyword, "samerole") != 0 &&
-		strcmp(keyword, "samegroup") != 0 && !is_pattern(database) &&
+		strcmp(keyword, "samegroup") != 0 && !pgraft_hba_is_pattern(database) &&
 		pgraft_hba_matches_database(earlier, database->string, role);
 }
 
@@ -258,7 +276,7 @@ covers_role(const HbaLine *earlier, const AuthToken *role)
 
 	if (has_token(earlier->roles, "all", false) || has_token(earlier->roles, role->string, role->quoted))
 		return true;
-	if (names_one_role(role))
+	if (pgraft_hba_names_one_role(role))
 		return pgraft_hba_matches_role(earlier, role->string);
 	foreach(cell, earlier->roles)
 	{
@@ -268,18 +286,6 @@ covers_role(const HbaLine *earlier, const AuthToken *role)
 			groups.roles = lappend(groups.roles, token);
 	}
 	return role->string[0] == '+' && pgraft_hba_matches_role(&groups, role->string + 1);
-}
-
-static bool
-names_one_role(const AuthToken *role)
-{
-	return !is_pattern(role) && (role->quoted || (role->string[0] != '+' && strcmp(role->string, "all") != 0));
-}
-
-static bool
-is_pattern(const AuthToken *token)
-{
-	return PGRAFT_HBA_HAS_REGEX && token->string[0] == '/';
 }
 
 static bool

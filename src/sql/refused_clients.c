@@ -30,6 +30,7 @@
 
 #include "pgraft/client_filter.h"
 #include "pgraft/compat.h"
+#include "pgraft/hba_index.h"
 #include "pgraft/hba_text.h"
 #include "pgraft/proxies.h"
 
@@ -47,11 +48,11 @@ enum
 	N_FIELDS
 };
 
-/* The rules before and after the change, as lists of HbaLine. */
+/* The rules before and after the change. */
 typedef struct Change
 {
-	List	   *before;
-	List	   *after;
+	const PgraftRuleIndex *before;
+	const PgraftRuleIndex *after;
 } Change;
 
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_list_clients);
@@ -62,7 +63,7 @@ static void check_proxy(FunctionCallInfo fcinfo, const Change *change, const cha
 						const PgraftLogin *proxy, const bytea *list);
 static bool read_client(const char **position, const char *end, PgraftLogin *client);
 static List *filter_for(const List *rules, const PgraftLogin *proxy);
-static bool admits(const List *rules, const PgraftLogin *login);
+static bool admits(const PgraftRuleIndex *index, const PgraftLogin *login);
 static void store_client(FunctionCallInfo fcinfo, const char *proxy, const PgraftLogin *client);
 
 Datum
@@ -89,7 +90,8 @@ Datum
 pgraft_sql_refused_clients(PG_FUNCTION_ARGS)
 {
 	PgraftHbaPlan *plan = pgraft_plan_given_rules(fcinfo, NULL);
-	Change		change = {pgraft_parse_hba(plan->present), plan->rules};
+	List	   *present = pgraft_parse_hba(plan->present);
+	Change		change = {pgraft_index_rules(present), pgraft_index_rules(plan->rules)};
 	raft_time	deadline = pgraft_monotonic_ms() + PGRAFT_PROXY_SILENT_MS;
 	uint32		request = pgraft_request_client_lists();
 
@@ -151,8 +153,8 @@ static void
 check_proxy(FunctionCallInfo fcinfo, const Change *change, const char *name, const PgraftLogin *proxy,
 			const bytea *list)
 {
-	List	   *before = filter_for(change->before, proxy);
-	List	   *after = filter_for(change->after, proxy);
+	List	   *before = filter_for(change->before->rules, proxy);
+	List	   *after = filter_for(change->after->rules, proxy);
 	PgraftLogin client;
 
 	if (list == NULL)
@@ -213,10 +215,12 @@ filter_for(const List *rules, const PgraftLogin *proxy)
 
 /* Returns whether the server would let this login try its credentials. */
 static bool
-admits(const List *rules, const PgraftLogin *login)
+admits(const PgraftRuleIndex *index, const PgraftLogin *login)
 {
-	const HbaLine *rule = pgraft_find_hba_rule(rules, login);
+	Bitmapset  *candidates = pgraft_add_rules_of_role(NULL, index, login->role);
+	const HbaLine *rule = pgraft_find_rule_among(index, candidates, login);
 
+	bms_free(candidates);
 	return rule != NULL && rule->auth_method != uaReject;
 }
 

@@ -35,6 +35,7 @@ table();
 ports();
 changed_roles();
 late_rules();
+long_files();
 unknown_addresses();
 connected_clients();
 printed();
@@ -176,6 +177,29 @@ sub late_rules
 	set_rules(PROXIES);
 	unlike(set_rules($rule, PROXIES, 'host all all all reject'), qr/does not hold/, 'one in time does not, nor a final one for all');
 	return;
+}
+
+# The checks free little before their statement ends, so their memory counts their steps.
+sub long_files
+{
+	for my $function (qw(pgraft_check_hba pgraft_refused_clients))
+	{
+		my ($few, $many) = map { memory_for($function, $_) } 40, 400;
+
+		cmp_ok($many, '<', 12 * $few, "$function() takes linear work for the rules of applications, and new rejects");
+	}
+	return;
+}
+
+sub memory_for
+{
+	my ($function, $applications) = @_;
+	my $rules = join '', (map { "hostssl app$_ app$_ 10.1.0.0/16 scram-sha-256 @{[ MARK ]}\nhostssl app$_ app$_ 127.0.0.1/32 scram-sha-256\n"
+		  . "host all app$_ all reject\n" } 1 .. $applications), map { "host all all 10.2.$_.0/24 reject\n" } 1 .. $applications / 40;
+	my $memory = 'SELECT sum(total_bytes) FROM pg_backend_memory_contexts';
+
+	# a subquery with a parameter runs after the call
+	return $cluster->query(1, "SELECT ($memory WHERE calls IS NOT NULL) FROM (SELECT count(*) FROM $function('$rules')) c (calls)");
 }
 
 sub unknown_addresses

@@ -182,7 +182,10 @@ sub long_files
 	my ($status, undef, $error) = pgraftctl(hba(1, 'edit', '--dry-run', "$directory/rules"));
 
 	is($status, 0, 'a file with 20,000 rules is accepted');
-	like($error, qr/too many rules to check whether each one can match/, 'the search for shadowed rules stops with a warning');
+	is($error, '', 'and all are checked, since each has its own role');
+	append_to_file("$directory/one_role", join('', map { "host d$_ u 10.0.0.0/8 md5\n" } 1 .. 4000));
+	like((pgraftctl(hba(1, 'edit', '--dry-run', "$directory/one_role")))[2], qr/too many rules to check whether each one can match/,
+		'for 4,000 rules of one role, the search for shadowed rules stops with a warning');
 	refused([ 'config', 'edit', at(1), '--yes', "$directory/settings" ], 1, qr/at most 2000 different settings/, 'a file with 20,000 settings');
 	append_to_file("$directory/rules", "host all all 10.9.0.0/16 reject\n" x 100_000);
 	refused([ hba(1, 'edit', '--yes', "$directory/rules") ], 1, qr/rules are too large/, 'rules that fit no log entry');
