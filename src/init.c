@@ -41,6 +41,7 @@
 #include "pgraft/repair_wal.h"
 #include "pgraft/session_state.h"
 #include "pgraft/settings.h"
+#include "pgraft/sleepers.h"
 #include "pgraft/slot_copies.h"
 #include "pgraft/state_machine.h"
 #include "pgraft/store_size.h"
@@ -226,6 +227,7 @@ request_shared_memory(void)
 		RequestAddinShmemSpace(MAXALIGN(sizeof(PgraftHaShared)));
 		RequestAddinShmemSpace(pgraft_ha_sender_slots_size());
 		RequestAddinShmemSpace(pgraft_ha_visible_commits_size());
+		RequestAddinShmemSpace(pgraft_sleepers_size());
 		RequestAddinShmemSpace(pgraft_ha_client_sockets_size());
 		RequestAddinShmemSpace(pgraft_proxies_shmem_size());
 		RequestAddinShmemSpace(pgraft_result_changes_shmem_size());
@@ -258,6 +260,7 @@ start_shared_memory(void)
 	pgraft_ha_create_shmem();
 	pgraft_ha_create_sender_slots();
 	pgraft_ha_create_visible_commits();
+	pgraft_create_sleepers();
 	pgraft_ha_create_client_sockets();
 	pgraft_proxies_create_shmem();
 	pgraft_result_changes_create_shmem();

@@ -386,8 +386,11 @@ extern Size pgraft_ha_visible_commits_size(void);
 /* Creates that record.  Called in shmem_startup_hook. */
 extern void pgraft_ha_create_visible_commits(void);
 
-/* Announces that this process will commit.  pgraft_ha_end_commit() must follow, also after an error. */
-extern void pgraft_ha_begin_commit(void);
+/*
+ * Announces that this process will commit.  pgraft_ha_end_commit() must follow, also after an error.
+ * may_be_shared says that other databases can see the commit, whatever this transaction has changed.
+ */
+extern void pgraft_ha_begin_commit(bool may_be_shared);
 
 /* Ends the announcement.  The argument is the commit's end if the sync set may lack it, or Invalid. */
 extern void pgraft_ha_end_commit(XLogRecPtr unconfirmed);

@@ -64,4 +64,7 @@ extern PgraftCommitWaits pgraft_read_commit_waits(void);
 /* Returns whether a backend has a transaction ID, or else waits for standbys.  Reads them in this order. */
 extern bool pgraft_commit_is_invisible(int number);
 
+/* Sets the latch of a process. */
+extern void pgraft_wake_process(int number);
+
 #endif							/* PGRAFT_PROCESSES_H */

@@ -27,6 +27,7 @@
 #include "pgraft/pooler_settings.h"
 #include "pgraft/settings.h"
 #include "pgraft/shmem.h"
+#include "pgraft/sleepers.h"
 
 #include "internal.h"
 
@@ -162,6 +163,7 @@ pgraft_ha_hold_wal(void)
 	pg_memory_barrier();
 	end = pgraft_ha_end_of_records();
 	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, end);
+	pgraft_wake_answers();
 	XLogFlush(end);
 	LWLockAcquire(WALWriteLock, LW_EXCLUSIVE);
 	if (GetFlushRecPtr(NULL) <= end)
@@ -173,7 +175,8 @@ pgraft_ha_hold_wal(void)
 void
 pgraft_ha_release_wal(void)
 {
-	pg_atomic_write_u64(&pgraft_ha_shared->handed_over, 0);
+	if (pg_atomic_exchange_u64(&pgraft_ha_shared->handed_over, 0) != 0)
+		pgraft_wake_answers();
 	if (LWLockHeldByMe(WALWriteLock))
 		LWLockRelease(WALWriteLock);
 }

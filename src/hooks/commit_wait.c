@@ -50,6 +50,7 @@
 #include "pgraft/request.h"
 #include "pgraft/setting_entries.h"
 #include "pgraft/settings.h"
+#include "pgraft/sleepers.h"
 #include "pgraft/sync_policy.h"
 
 #define SETTING "synchronous_standby_names"
@@ -262,6 +263,7 @@ set_confirmed(int wait_mode, XLogRecPtr lsn)
 	pg_atomic_write_u64(&pgraft_ha_shared->confirmed[wait_mode], lsn);
 	released = pgraft_end_commit_waits(wait_mode, lsn);
 	last_released = Max(last_released, released);
+	pgraft_wake_sleepers(PGRAFT_AWAITS_STANDBYS + wait_mode);
 }
 
 /* ----------------------------------------------------------------

@@ -121,7 +121,8 @@ after_transaction(XactEvent event, void *arg)
 		records_before = pgWalUsage.wal_records;
 		if (TransactionIdIsValid(GetTopTransactionIdIfAny()))
 		{
-			pgraft_ha_begin_commit();
+			/* all databases see the position of an origin */
+			pgraft_ha_begin_commit(pgraft_ha_applied_origin() != 0);
 			pgraft_ha_watch_for_cancel();
 		}
 	}
@@ -332,7 +333,7 @@ process_utility(PlannedStmt *statement, const char *query_string, bool read_only
 	}
 	if (finishes)
 	{
-		pgraft_ha_begin_commit();
+		pgraft_ha_begin_commit(true);
 		pgraft_ha_watch_for_cancel();
 	}
 	pgraft_ha_runs_procedure = !finishes;

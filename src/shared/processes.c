@@ -111,6 +111,12 @@ pgraft_commit_is_invisible(int number)
 	return TransactionIdIsValid(process->xid) || process->waitLSN != InvalidXLogRecPtr;
 }
 
+void
+pgraft_wake_process(int number)
+{
+	SetLatch(&ProcGlobal->allProcs[number].procLatch);
+}
+
 static const volatile PGPROC *
 entry(int number)
 {

@@ -22,6 +22,7 @@
 #include "pgraft/plain_messages.h"
 #include "pgraft/question.h"
 #include "pgraft/settings.h"
+#include "pgraft/sleepers.h"
 #include "pgraft/walreceiver.h"
 
 #include "internal.h"
@@ -280,7 +281,11 @@ publish_conclusions(void)
 {
 	PgraftHaShared *shared = pgraft_ha_shared;
 
-	pg_atomic_write_u32(&shared->resignation, (uint32) actions.resignation);
+	if (pg_atomic_read_u32(&shared->resignation) != (uint32) actions.resignation)
+	{
+		pg_atomic_write_u32(&shared->resignation, (uint32) actions.resignation);
+		pgraft_wake_answers();
+	}
 	pg_atomic_write_u32(&shared->superseded, actions.superseded);
 	pg_atomic_write_u32(&shared->replaceable, actions.replaceable);
 	pg_atomic_write_u32(&shared->others_may_decide, actions.others_are_majority);

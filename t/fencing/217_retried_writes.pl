@@ -74,11 +74,14 @@ $cluster->query(1, qq{
 	SELECT lo_from_bytea(6000, 'scan');
 	CREATE FUNCTION place() RETURNS void LANGUAGE plpgsql AS 'BEGIN $insert; END';
 	SELECT pg_replication_origin_create('resumed'), pg_replication_origin_create('applied')});
+$cluster->query(1, 'CREATE DATABASE other');
+answered(begun("\\c other\nCREATE TABLE events (id int)"), 'CREATE TABLE', 'another database has a table');
 
 my $receiver = $cluster->walreceiver(2);
 
 after_termination();
 after_other_attempts();
+in_another_database();
 without_replay();
 repeated_prepare();
 under_origin();
@@ -125,6 +128,62 @@ sub after_other_attempts
 		answered($retry, 'INSERT 0 0', "a retry after $what is answered once the standby has that");
 	}
 	return;
+}
+
+# Only a change of a shared catalog can be seen from another database.
+sub in_another_database
+{
+	my @rows = (
+		[ 'INSERT INTO events VALUES (1)', 'INSERT 0 1', 'unseen' ],
+		[ 'TRUNCATE events', 'TRUNCATE TABLE', 'unseen' ],
+		[ 'CREATE ROLE clerk', 'CREATE ROLE', 'seen' ],
+		[ 'ALTER ROLE clerk SET work_mem = 8192', 'ALTER ROLE', 'seen' ],
+		[ "COMMENT ON ROLE clerk IS 'new'", 'COMMENT', 'seen' ],
+		[ 'BEGIN; SAVEPOINT inner_one; DROP ROLE clerk; RELEASE inner_one; COMMIT', 'COMMIT', 'seen' ]);
+
+	for (@rows)
+	{
+		my ($sql, $answer, $visibility) = @$_;
+
+		$cluster->query(1, $insert);
+		signal_standby('STOP');
+		answered(begun("\\c other\nSET synchronous_commit = off; $sql"), $answer, "$sql commits asynchronously in another database");
+		my $retry = $visibility eq 'seen' ? waiting($insert, "a retry after $sql") : undef;
+
+		answered(begun($insert), 'INSERT 0 0', "a retry does not wait for $sql there") if !$retry;
+		signal_standby('CONT');
+		answered($retry, 'INSERT 0 0', "a retry after $sql is answered once the standby has that") if $retry;
+	}
+	signal_standby('STOP');
+	interrupt(waiting_in_other('INSERT INTO events VALUES (2)'), 'terminate');
+	answered(begun($insert), 'INSERT 0 0', 'a retry does not wait for a terminated commit in another database');
+	my $retry = waiting_in_other('DELETE FROM events WHERE id = 0');
+	my $wakeups = wakeups($retry->{pid});
+
+	$cluster->query(1, 'SET synchronous_commit = local; INSERT INTO orders VALUES (10); SELECT pg_sleep(0.2)');
+	cmp_ok(wakeups($retry->{pid}) - $wakeups, '<', 5, 'a retry that waits does not poll');
+	signal_standby('CONT');
+	answered($retry, 'DELETE 0', 'a retry in that database is answered once the standby has the commit');
+	return;
+}
+
+sub waiting_in_other
+{
+	my ($sql) = @_;
+	my $session = begun("\\c other\nSELECT 'backend', pg_backend_pid()");
+
+	$session->heard(qr/^backend\|\d+\n/m, 30) or die "could not connect to the other database: $session->{out}";
+	($session->{pid}) = $session->{out} =~ /^backend\|(\d+)/m;
+	$session->say($sql);
+	waits($session, "$sql in another database");
+	return $session;
+}
+
+sub wakeups
+{
+	my ($pid) = @_;
+
+	return (PgraftSystem::slurp("/proc/$pid/status") =~ /^voluntary_ctxt_switches:\s*(\d+)/m)[0];
 }
 
 # A standby reports its replay at once only for a commit that has asked for that.

@@ -106,6 +106,18 @@ sub lab
 	return $lab;
 }
 
+# Returns three servers without pgraft, whose commits wait for one standby.
+sub plain_lab
+{
+	my ($area, $settings) = @_;
+	my $lab = PgraftCluster->new(area => $area, name => 'plain', plain => 1);
+
+	$lab->start_plain($settings);
+	$lab->start_plain_standby($_, '', '-C', '-S', "node$_") for 2, 3;
+	$lab->make_synchronous('ANY 1 (node2, node3)', 2);
+	return $lab;
+}
+
 # Dies unless each server has each row that a writer's record calls acknowledged.
 sub check_rows
 {
