@@ -49,7 +49,7 @@ static void report(void);
 static int	compare_longs(const void *a, const void *b);
 
 /* by Work */
-static const char *const work_names[] = {"put", "get", "write", "lock", "lock-by-txn", "lease", "wait"};
+static const char *const work_names[] = {"put", "get", "write", "lock", "lock-by-txn", "lease", "select", "wait"};
 
 static const Store *store;
 static int	port;
@@ -122,7 +122,7 @@ parse_number(const char *argument, int min, int max)
 static void
 usage(void)
 {
-	fprintf(stderr, "usage: kv_load pgraft|etcd PORT put|get|write|lock|lock-by-txn|lease|wait"
+	fprintf(stderr, "usage: kv_load pgraft|etcd PORT put|get|write|lock|lock-by-txn|lease|select|wait"
 			" CLIENTS KEYS MILLISECONDS\n");
 	exit(2);
 }

@@ -22,6 +22,8 @@ typedef enum Work
 	WORK_LOCK,					/* take a free lock, and release it */
 	WORK_LOCK_BY_TXN,			/* etcd only: the same by two transactions */
 	WORK_LEASE,					/* pgraft only: a put with a lease of its own */
+	WORK_SELECT,				/* pgraft only: SELECT 1, the limit of any
+								 * call */
 	WORK_WAIT					/* read the next change of the key */
 } Work;
 

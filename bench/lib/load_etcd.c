@@ -133,6 +133,7 @@ begin_operation(Client *client)
 			add_put(&request, client->keys[0], client->keys[0], session->lease);
 			break;
 		case WORK_LEASE:
+		case WORK_SELECT:
 			pg_fatal("this work is only for pgraft");
 		case WORK_WAIT:
 			return;				/* the watch goes on */

@@ -38,6 +38,7 @@ static const char *const statements[][2] = {
 	[WORK_WRITE] = {"SELECT revision FROM pgraft_kv_write($1)"},
 	[WORK_LOCK] = {"SELECT pgraft_lock($1, $1)", "SELECT pgraft_release($1)"},
 	[WORK_LEASE] = {"SELECT pgraft_kv_put($1, $2, interval '1 day')"},
+	[WORK_SELECT] = {"SELECT 1"},
 	[WORK_WAIT] = {"CALL pgraft_kv_stream($1, $2, '1 hour')"}
 };
 static const char *const statement_names[] = {"first", "second"};
@@ -103,6 +104,9 @@ send_statement(Client *client)
 			values[n++] = session->number;
 			break;
 		case WORK_GET:
+			break;
+		case WORK_SELECT:
+			n = 0;
 			break;
 		default:
 			n = 2;

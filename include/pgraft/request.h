@@ -66,6 +66,16 @@ typedef struct PgraftSlot
 	char		detail[256];
 } PgraftSlot;
 
+/* The linearizable reads that share a barrier; see read_groups.c.  Groups are numbered from 1. */
+typedef struct PgraftReadGroups
+{
+	pg_atomic_uint64 open;		/* the number of closed groups, and the size
+								 * of the next */
+	pg_atomic_uint64 confirmed; /* the newest whose barrier has succeeded */
+	pg_atomic_uint64 failed;
+	PgraftWakeup ended;
+} PgraftReadGroups;
+
 typedef struct PgraftShared
 {
 	/* status, guarded by two sequence counters; the worker writes */
@@ -96,6 +106,7 @@ typedef struct PgraftShared
 	int		   *ring;			/* n_slots numbers, ring_count used */
 	PgraftSlot *slots;
 	PgraftWakeup answered;		/* sleepers have the numbers of their slots */
+	PgraftReadGroups read_groups;
 } PgraftShared;
 
 extern PgraftShared *pgraft_shared; /* NULL when not preloaded */
@@ -168,5 +179,15 @@ extern void pgraft_slot_answer(PgraftSlot *slot);
 
 /* Wakes the backends that were answered.  Without it, they wake some milliseconds later. */
 extern void pgraft_queue_wake_answered(void);
+
+/* ---- read_groups.c ---- */
+/* Waits for the barrier of a concurrent read.  Returns false if this backend must request its own. */
+extern bool pgraft_share_read_barrier(raft_time deadline);
+
+/* Closes the open group, and returns its number and how many reads it has besides the first. */
+extern uint64 pgraft_close_read_group(int *n_others);
+
+/* Gives a group the result of its barrier.  pgraft_queue_wake_answered() then wakes it. */
+extern void pgraft_end_read_group(uint64 group, bool is_confirmed);
 
 #endif							/* PGRAFT_REQUEST_H */

@@ -349,7 +349,7 @@ typedef struct PgraftCall
 	bool		may_be_away;	/* PGRAFT_RESULT_AWAY is no error */
 	/* out */
 	PgraftResult result;
-	uint64		index;			/* log index of the proposal, read index, ... */
+	uint64		index;			/* log index of the proposal, and the like */
 	uint64		value;			/* apply result: revision and the like */
 	int			flag;			/* apply result: succeeded, existed, ... */
 	char	   *reply;			/* palloc'd in the caller's context; NULL =

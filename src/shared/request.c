@@ -214,6 +214,12 @@ pgraft_call(PgraftCall *call)
 	context.arg = &waiting;
 	context.previous = error_context_stack;
 	error_context_stack = &context;
+	if (call->kind == PGRAFT_REQUEST_READ_BARRIER && pgraft_share_read_barrier(deadline))
+	{
+		error_context_stack = context.previous;
+		call->result = PGRAFT_RESULT_OK;
+		return;
+	}
 	waiting.slot = claim_slot(deadline, timeout_ms);
 
 	/* also when this session is terminated: FATAL passes PG_TRY by */
@@ -751,4 +757,5 @@ void
 pgraft_queue_wake_answered(void)
 {
 	pgraft_wakeup_broadcast(&pgraft_shared->answered);
+	pgraft_wakeup_broadcast(&pgraft_shared->read_groups.ended);
 }

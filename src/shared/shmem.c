@@ -107,6 +107,9 @@ lay_out(char *base)
 	pg_atomic_init_u32(&shared->status_waiters, 0);
 	pg_atomic_init_u32(&shared->format_version, 0);
 	pg_atomic_init_u32(&shared->store_size, 0);
+	pg_atomic_init_u64(&shared->read_groups.open, 0);
+	pg_atomic_init_u64(&shared->read_groups.confirmed, 0);
+	pg_atomic_init_u64(&shared->read_groups.failed, 0);
 	ConditionVariableInit(&shared->status_changed);
 	ConditionVariableInit(&shared->slot_freed);
 	SpinLockInit(&shared->mutex);

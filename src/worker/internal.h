@@ -601,9 +601,6 @@ extern raft_time pgraft_service_deadline(PgraftNode *node);
 extern void pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 								   const PgraftApplyResult *result);
 
-/* Handles the engine's result for a linearizable read. */
-extern void pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read);
-
 /* Answers the operations that waited for this snapshot.  `error` is NULL if it has succeeded. */
 extern void pgraft_service_snapshot_done(PgraftNode *node, raft_index index,
 										 const PgraftError *error);
@@ -759,10 +756,17 @@ typedef struct PgraftOperation
 	raft_time	retry_at;		/* WAITING, FORWARDED: when to try (again);
 								 * ASKED: the deadline */
 	uint32		generation;		/* tells uses of one table entry apart */
+	uint64		read_group;		/* READ_BARRIER of a backend; 0 = not begun */
 } PgraftOperation;
 
 /* Gives an operation a copy of an encoded audit record, unless its length is 0. */
 extern void pgraft_operation_keep_record(PgraftOperation *op, const unsigned char *record, uint32 length);
+
+/* Returns whether an operation is a backend's read barrier whose group is still open. */
+extern bool pgraft_operation_has_open_group(const PgraftOperation *op);
+
+/* Closes the group of such an operation. */
+extern void pgraft_operation_close_group(PgraftNode *node, PgraftOperation *op);
 
 /* Returns the number of active operations. */
 extern int	pgraft_operation_count(void);
@@ -836,6 +840,19 @@ extern void pgraft_operation_wait(PgraftNode *node, PgraftOperation *op, raft_ti
 
 /* Translates an error code of the engine into a result. */
 extern PgraftResult pgraft_result_of_raft(int error);
+
+/* ---- barriers.c ---- */
+/* Closes a barrier's group.  Returns false instead while it should gather more reads. */
+extern bool pgraft_begin_read_group(PgraftNode *node, PgraftOperation *op);
+
+/* Returns when the open group stops gathering at the latest. */
+extern raft_time pgraft_read_group_deadline(void);
+
+/* Asks the engine of a leader to confirm a barrier. */
+extern void pgraft_barrier_step(PgraftNode *node, PgraftOperation *op);
+
+/* Handles the engine's result for a linearizable read. */
+extern void pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read);
 
 /* ---- forward.c ---- */
 

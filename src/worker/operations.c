@@ -180,6 +180,21 @@ pgraft_operation_keep_record(PgraftOperation *op, const unsigned char *record, u
 }
 
 bool
+pgraft_operation_has_open_group(const PgraftOperation *op)
+{
+	return op->kind == PGRAFT_REQUEST_READ_BARRIER && op->slot >= 0 && op->read_group == 0;
+}
+
+void
+pgraft_operation_close_group(PgraftNode *node, PgraftOperation *op)
+{
+	int			n_others;
+
+	op->read_group = pgraft_close_read_group(&n_others);
+	node->status.reads_linearizable += n_others;
+}
+
+bool
 pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op)
 {
 	PgraftOperation *orphan = pgraft_operation_find_free();
@@ -306,6 +321,13 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		strlcpy(slot->detail, detail != NULL ? detail : "", sizeof(slot->detail));
 		if (result != PGRAFT_RESULT_OK)
 			node->status.proposals_failed++;
+		if (pgraft_operation_has_open_group(op))
+		{
+			Assert(result != PGRAFT_RESULT_OK);
+			pgraft_operation_close_group(node, op);
+		}
+		if (op->read_group != 0)
+			pgraft_end_read_group(op->read_group, result == PGRAFT_RESULT_OK);
 		pgraft_slot_answer(slot);
 	}
 	drop_operation(op);

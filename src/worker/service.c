@@ -27,7 +27,6 @@
 #include "miscadmin.h"
 #include "utils/memutils.h"
 
-#include "pgraft/question.h"
 #include "pgraft/settings.h"
 #include "pgraft/state_machine.h"
 
@@ -43,7 +42,6 @@ static void step_operation(PgraftNode *node, PgraftOperation *op);
 static void step_phase(PgraftNode *node, PgraftOperation *op);
 static void step_waiting(PgraftNode *node, PgraftOperation *op);
 static void step_init(PgraftNode *node, PgraftOperation *op);
-static void step_barrier(PgraftNode *node, PgraftOperation *op);
 static void step_snapshot(PgraftNode *node, PgraftOperation *op);
 static void propose_waiting(PgraftNode *node);
 static bool reserve_quota(PgraftNode *node, PgraftOperation *op, uint64 *quota);
@@ -103,6 +101,8 @@ pgraft_service_deadline(PgraftNode *node)
 			(op->phase == PGRAFT_PHASE_WAITING || op->phase == PGRAFT_PHASE_FORWARDED ||
 			 op->phase == PGRAFT_PHASE_QUERIED))
 			deadline = op->retry_at;
+		if (pgraft_operation_has_open_group(op))
+			deadline = Min(deadline, pgraft_read_group_deadline());
 
 		/*
 		 * a lone voter confirms a read in the step that requests it, after
@@ -297,6 +297,8 @@ step_waiting(PgraftNode *node, PgraftOperation *op)
 		default:
 			break;
 	}
+	if (pgraft_operation_has_open_group(op) && !pgraft_begin_read_group(node, op))
+		return;
 	if (op->kind != PGRAFT_REQUEST_READ_BARRIER && !pgraft_has_min_format_version())
 	{
 		op->retry_at = node->now + RETRY_MS;
@@ -305,7 +307,7 @@ step_waiting(PgraftNode *node, PgraftOperation *op)
 	if (pgraft_is_leader_here(node))
 	{
 		if (op->kind == PGRAFT_REQUEST_READ_BARRIER)
-			step_barrier(node, op);
+			pgraft_barrier_step(node, op);
 		else if (op->kind != PGRAFT_REQUEST_PROPOSE)	/* see propose_waiting() */
 			pgraft_member_step(node, op);
 		return;
@@ -530,45 +532,9 @@ pgraft_service_applied(PgraftNode *node, const struct raft_entry *entry,
 }
 
 /* ----------------------------------------------------------------
- * Reads
+ * Snapshots
  * ----------------------------------------------------------------
  */
-
-static void
-step_barrier(PgraftNode *node, PgraftOperation *op)
-{
-	int			result = raft_read(node->raft, pgraft_operation_token(op));
-
-	if (result == RAFT_OK)
-	{
-		op->phase = PGRAFT_PHASE_READING;
-		node->status.reads_linearizable++;
-	}
-	else
-		pgraft_operation_wait(node, op, RETRY_MS);
-}
-
-void
-pgraft_service_read_ready(PgraftNode *node, const struct raft_read_result *read)
-{
-	PgraftOperation *op = pgraft_operation_of_token(read->token);
-
-	if (pgraft_question_token(read->token))
-		pgraft_ha_catch_up_answered(node->identity.node_id, read->token,
-									read->error == RAFT_OK, read->index);
-	if (op == NULL || op->phase != PGRAFT_PHASE_READING)
-		return;
-	if (read->error != RAFT_OK)
-	{
-		pgraft_operation_wait(node, op, 0);
-		return;
-	}
-	op->index = read->index;
-	if (op->slot < 0)
-		pgraft_operation_answer(node, op, PGRAFT_RESULT_OK, NULL);
-	else
-		op->phase = PGRAFT_PHASE_APPLYING;
-}
 
 static void
 step_snapshot(PgraftNode *node, PgraftOperation *op)
