@@ -181,6 +181,9 @@ extern void pgraft_slot_answer(PgraftSlot *slot);
 extern void pgraft_queue_wake_answered(void);
 
 /* ---- read_groups.c ---- */
+/* Lets later reads wait for this backend's barrier.  Nothing may fail between this call and its request. */
+extern void pgraft_open_read_group(void);
+
 /* Waits for the barrier of a concurrent read.  Returns false if this backend must request its own. */
 extern bool pgraft_share_read_barrier(raft_time deadline);
 

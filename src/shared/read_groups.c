@@ -3,7 +3,7 @@
  * read_groups.c
  *	  Lets concurrent linearizable reads share one read barrier.
  *
- * A read joins the open group, and only the first of a group sends a request.  The worker closes
+ * A read that sends a request opens a group, which later reads join instead.  The worker closes
  * the group before it begins a barrier, so that barrier is later than each read of this group and
  * of all earlier ones.  Only a success is shared.  After anything else, each read sends its own
  * request, and gets its own error.
@@ -23,22 +23,36 @@
 #include "pgraft/compat.h"
 #include "pgraft/request.h"
 
-#define SIZE_BITS 16			/* an overflow only opens the next group */
+/* The low bits of `open` count the reads of the open group.  They are 0 while there is none. */
+#define SIZE_BITS 16
 #define SIZE_MASK ((UINT64CONST(1) << SIZE_BITS) - 1)
 #define SLEEPER_OF(group) ((int) ((group) % 32))
 #define SLEEP_MS 20				/* a signal just before the sleep does not end
 								 * it */
-#define PATIENCE_MS 1000		/* the group's request may never be sent */
+#define PATIENCE_MS 1000		/* then a read sends its own request */
+
+void
+pgraft_open_read_group(void)
+{
+	pg_atomic_uint64 *open = &pgraft_shared->read_groups.open;
+	uint64		closed = pg_atomic_read_u64(open) & ~SIZE_MASK;
+
+	(void) pg_atomic_compare_exchange_u64(open, &closed, closed + 1);
+}
 
 bool
 pgraft_share_read_barrier(raft_time deadline)
 {
 	PgraftReadGroups *groups = &pgraft_shared->read_groups;
-	uint64		joined = pg_atomic_fetch_add_u64(&groups->open, 1);
-	uint64		group = (joined >> SIZE_BITS) + 1;
+	uint64		joined = pg_atomic_read_u64(&groups->open);
+	uint64		group;
 
-	if ((joined & SIZE_MASK) == 0)
-		return false;
+	do
+	{
+		if ((joined & SIZE_MASK) == 0 || (joined & SIZE_MASK) == SIZE_MASK)
+			return false;
+	} while (!pg_atomic_compare_exchange_u64(&groups->open, &joined, joined + 1));
+	group = (joined >> SIZE_BITS) + 1;
 	deadline = Min(deadline, pgraft_monotonic_ms() + PATIENCE_MS);
 	for (;;)
 	{

@@ -226,6 +226,8 @@ pgraft_call(PgraftCall *call)
 	PG_ENSURE_ERROR_CLEANUP(abandon_at_exit, PointerGetDatum(&waiting));
 	{
 		fill_slot(waiting.slot, call, timeout_ms);
+		if (call->kind == PGRAFT_REQUEST_READ_BARRIER)
+			pgraft_open_read_group();
 		submit_slot(waiting.slot);
 		answered = wait_for_answer(&waiting, deadline);
 	}

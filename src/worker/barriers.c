@@ -42,7 +42,7 @@ pgraft_begin_read_group(PgraftNode *node, PgraftOperation *op)
 	if (is_in_flight && last_barrier.turn != node->status.loop_turns &&
 		node->now < pgraft_read_group_deadline())
 		return false;
-	pgraft_operation_close_group(node, op);
+	op->read_group = pgraft_close_read_group(&op->n_other_reads);
 	last_barrier.token = pgraft_operation_token(op);
 	last_barrier.turn = node->status.loop_turns;
 	last_barrier.began = node->now;

@@ -757,6 +757,7 @@ typedef struct PgraftOperation
 								 * ASKED: the deadline */
 	uint32		generation;		/* tells uses of one table entry apart */
 	uint64		read_group;		/* READ_BARRIER of a backend; 0 = not begun */
+	int			n_other_reads;	/* of that group */
 } PgraftOperation;
 
 /* Gives an operation a copy of an encoded audit record, unless its length is 0. */
@@ -764,9 +765,6 @@ extern void pgraft_operation_keep_record(PgraftOperation *op, const unsigned cha
 
 /* Returns whether an operation is a backend's read barrier whose group is still open. */
 extern bool pgraft_operation_has_open_group(const PgraftOperation *op);
-
-/* Closes the group of such an operation. */
-extern void pgraft_operation_close_group(PgraftNode *node, PgraftOperation *op);
 
 /* Returns the number of active operations. */
 extern int	pgraft_operation_count(void);

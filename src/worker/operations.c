@@ -185,15 +185,6 @@ pgraft_operation_has_open_group(const PgraftOperation *op)
 	return op->kind == PGRAFT_REQUEST_READ_BARRIER && op->slot >= 0 && op->read_group == 0;
 }
 
-void
-pgraft_operation_close_group(PgraftNode *node, PgraftOperation *op)
-{
-	int			n_others;
-
-	op->read_group = pgraft_close_read_group(&n_others);
-	node->status.reads_linearizable += n_others;
-}
-
 bool
 pgraft_operation_orphan(PgraftNode *node, PgraftOperation *op)
 {
@@ -324,8 +315,10 @@ pgraft_operation_answer(PgraftNode *node, PgraftOperation *op,
 		if (pgraft_operation_has_open_group(op))
 		{
 			Assert(result != PGRAFT_RESULT_OK);
-			pgraft_operation_close_group(node, op);
+			op->read_group = pgraft_close_read_group(&op->n_other_reads);
 		}
+		if (result == PGRAFT_RESULT_OK)
+			node->status.reads_linearizable += op->n_other_reads;
 		if (op->read_group != 0)
 			pgraft_end_read_group(op->read_group, result == PGRAFT_RESULT_OK);
 		pgraft_slot_answer(slot);

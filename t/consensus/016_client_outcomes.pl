@@ -130,8 +130,12 @@ kill('STOP', $worker);
 my $all = waiting_sessions(16, 'all_slots');
 my ($ok, undef, $full) = $cluster->try_query($leader, q{SET pgraft.request_timeout = '500ms'; SELECT pgraft_kv_put('one_more', 'x')});
 like($full, qr/ERROR: +53400: /, 'a call beyond the size of the queue finds no request slot');
+my $read = q{SET pgraft.request_timeout = '900ms'; SELECT pgraft_kv_get('one_more', 'linearizable')};
+like(($cluster->try_query($leader, $read))[2], qr/ERROR: +53400: /, 'a linearizable read finds no request slot either');
 kill('CONT', $worker);
 is(scalar(grep { /ERROR/ } end_sessions($all)), 0, 'all waiting calls are served');
+$cluster->query($leader, q{SELECT pgraft_kv_put('leads', 'x')});
+is(($cluster->try_query($leader, $read))[2], '', 'the next read does not wait for the one that has failed');
 
 # ----------------------------------------------------------------
 # Without a worker
