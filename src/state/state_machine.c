@@ -40,7 +40,7 @@
 
 /* The terms of PgraftStateCost.  Only their ratios matter. */
 #define COST_OF_ENTRY 1100
-#define COST_OF_ENTRY_BYTES(n) ((n) * 3 / 2)
+#define COST_OF_ENTRY_BYTES(n) ((n) * 5 / 2)
 #define COST_OF_SEARCH 850
 #define COST_OF_LOADED_KEY 300
 #define COST_OF_LOADED_BYTE 1
