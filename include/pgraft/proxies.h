@@ -98,6 +98,9 @@ extern void pgraft_count_for_proxies(PgraftProxyCounter counter, Oid object);
 /* Returns the count since the server started, or 0 outside HA mode. */
 extern uint32 pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object);
 
+/* Returns a number that changes with each of these counters. */
+extern uint64 pgraft_sum_proxy_counters(void);
+
 /* ---- src/proxy/pooled_sessions.c ---- */
 
 /* Defines the settings by which a proxy marks its pooled sessions. */

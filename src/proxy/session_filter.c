@@ -3,8 +3,8 @@
  * session_filter.c
  *	  Keeps the filter for the clients of the proxy that has this session.
  *
- * A proxy asks twice a second.  The file is read only once for each reload.  Roles and databases are looked
- * up each time.  Nothing here may wait for the name service, because a proxy drops a silent session.
+ * The file is read only once for each reload.  Roles and databases are looked up at each call.
+ * Nothing here may wait for the name service, because a proxy drops a silent session.
  *
  * Copyright (c) 2026, pgraft contributors
  *

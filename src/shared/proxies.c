@@ -220,3 +220,14 @@ pgraft_read_proxy_counter(PgraftProxyCounter counter, Oid object)
 {
 	return proxies == NULL ? 0 : pg_atomic_read_u32(&proxies->counts[counter][object % N_COUNTERS]);
 }
+
+uint64
+pgraft_sum_proxy_counters(void)
+{
+	uint64		sum = 0;
+
+	for (int counter = 0; counter < PGRAFT_N_PROXY_COUNTERS; counter++)
+		for (Oid i = 0; i < N_COUNTERS; i++)
+			sum += pgraft_read_proxy_counter((PgraftProxyCounter) counter, i);
+	return sum;
+}

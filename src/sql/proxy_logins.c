@@ -4,8 +4,12 @@
  *	  The SQL function from which a proxy learns that roles or databases have changed.
  *
  * A pooled session keeps what the catalog said at its login.  So a proxy polls hashes of that, and
- * replaces the sessions of the roles and databases whose hash has changed.  Each call reads four catalogs
- * once.  The hashes of rows are added, so the order of the rows does not matter.
+ * replaces the sessions of the roles and databases whose hash has changed.  They come from four catalogs.
+ * The hashes of rows are added, so the order of the rows does not matter.
+ *
+ * A poll keeps the hash of all until one of its sources changes.  Cache invalidations announce that for the
+ * catalogs, after the commit, and on a standby too.  But pg_db_role_setting has no cache, and its messages reach
+ * no callback.  So that catalog alone is read again after any message.
  *
  * The filter for the addresses of clients depends on roles and databases, so it is part of the same answer.
  *
@@ -27,11 +31,14 @@
 #include "catalog/pg_db_role_setting.h"
 #include "common/hashfn.h"
 #include "miscadmin.h"
+#include "storage/sinval.h"
 #include "utils/array.h"
 #include "utils/builtins.h"
 #include "utils/hsearch.h"
+#include "utils/inval.h"
 #include "utils/rel.h"
 #include "utils/snapmgr.h"
+#include "utils/timestamp.h"
 
 #include "pgraft/client_filter.h"
 #include "pgraft/compat.h"
@@ -62,24 +69,45 @@ typedef struct Logins
 	HTAB	   *databases;
 	List	   *rows;
 	uint64		common_settings;	/* of ALTER ROLE ALL */
+	uint64		setting_rows;	/* a hash of all of pg_db_role_setting */
 	char	   *filter;
 } Logins;
+
+/* What the hashes depend on.  It is noted before they are read, so a change meanwhile outdates them. */
+typedef struct Sources
+{
+	uint64		catalog_changes;
+	uint64		counters;
+	TimestampTz reloaded_at;	/* for pg_hba.conf */
+	uint64		messages;		/* invalidations of any kind */
+} Sources;
 
 typedef void (*RowReader) (Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 
 PG_FUNCTION_INFO_V1(pgraft_sql_proxy_logins);
 
+static Sources note_sources(void);
+static bool is_current(void);
 static uint64 read_logins(Logins *logins);
 static void read_catalog(Logins *logins, Oid id, Snapshot snapshot, RowReader reader);
 static void read_role(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 static void read_database(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 static void read_grant(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 static void read_settings(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
+static void hash_setting_row(Logins *logins, HeapTuple tuple, TupleDesc descriptor);
 static Entry *add_entry(HTAB *table, Oid id, const NameData *name, int connection_limit);
 static uint64 hash_groups(Entry *role);
 static uint64 hash_row(const Entry *entry);
 static uint64 hash_data(const void *data, size_t length, uint64 seed);
 static void store_row(FunctionCallInfo fcinfo, const Entry *entry, const char *name);
+
+/* Of this session's last complete reading. */
+static struct
+{
+	uint64		hash;			/* 0 = there was none */
+	uint64		setting_rows;
+	Sources		sources;
+}			last;
 
 Datum
 pgraft_sql_proxy_logins(PG_FUNCTION_ARGS)
@@ -110,13 +138,45 @@ pgraft_hash_logins(void)
 {
 	Logins		logins = {0};
 
-	return pgraft_is_trusted_proxy() ? read_logins(&logins) : 0;
+	if (!pgraft_is_trusted_proxy())
+		return 0;
+	return is_current() ? last.hash : read_logins(&logins);
+}
+
+static Sources
+note_sources(void)
+{
+	AcceptInvalidationMessages();
+	return (Sources) {pgraft_catalog_changes(), pgraft_sum_proxy_counters(), PgReloadTime, SharedInvalidMessageCounter};
+}
+
+/* Returns whether read_logins() would return the same hash as the last time. */
+static bool
+is_current(void)
+{
+	Sources		now = note_sources();
+	Logins		logins = {0};
+	Snapshot	snapshot;
+
+	if (last.hash == 0 || now.catalog_changes != last.sources.catalog_changes ||
+		now.counters != last.sources.counters || now.reloaded_at != last.sources.reloaded_at)
+		return false;
+	if (now.messages == last.sources.messages)
+		return true;
+	snapshot = RegisterSnapshot(GetLatestSnapshot());
+	read_catalog(&logins, DbRoleSettingRelationId, snapshot, hash_setting_row);
+	UnregisterSnapshot(snapshot);
+	if (logins.setting_rows != last.setting_rows)
+		return false;
+	last.sources = now;
+	return true;
 }
 
 /* Reads the rows, and returns the hash of all, which is never 0. */
 static uint64
 read_logins(Logins *logins)
 {
+	Sources		sources = note_sources();
 	uint64		hash = 0;
 	HASHCTL		options = {.keysize = sizeof(Oid), .entrysize = sizeof(Entry),
 	.hcxt = CurrentMemoryContext};
@@ -140,7 +200,10 @@ read_logins(Logins *logins)
 	}
 	logins->filter = pgraft_session_filter_text();
 	hash += hash_data(logins->filter, strlen(logins->filter), 0);
-	return Max(hash, 1);
+	last.hash = Max(hash, 1);
+	last.setting_rows = logins->setting_rows;
+	last.sources = sources;
+	return last.hash;
 }
 
 static void
@@ -219,6 +282,7 @@ read_settings(Logins *logins, HeapTuple tuple, TupleDesc descriptor)
 	uint64		hash;
 	Entry	   *owner;
 
+	hash_setting_row(logins, tuple, descriptor);
 	if (is_null)
 		return;
 	settings = DatumGetArrayTypeP(value);
@@ -234,6 +298,14 @@ read_settings(Logins *logins, HeapTuple tuple, TupleDesc descriptor)
 		owner->settings += hash_data(&hash, sizeof(hash), owner->id);
 	else if (!OidIsValid(form->setrole) && !OidIsValid(form->setdatabase))
 		logins->common_settings = hash;
+}
+
+/* A value that is stored out of line gets another pointer with each change. */
+static void
+hash_setting_row(Logins *logins, HeapTuple tuple, TupleDesc descriptor)
+{
+	(void) descriptor;
+	logins->setting_rows += hash_data(GETSTRUCT(tuple), tuple->t_len - tuple->t_data->t_hoff, 0);
 }
 
 static Entry *

@@ -28,6 +28,7 @@ make_cluster();
 metrics();
 memberships();
 undone_changes();
+idle_polls();
 settings();
 renamed_and_dropped();
 leaked_password();
@@ -134,6 +135,38 @@ sub undone_changes
 	my $size = length $proxy->said;
 	$cluster->query(1, 'GRANT staff TO shop; REVOKE staff FROM shop');
 	eventually(sub { substr($proxy->said, $size) }, qr/RECONNECT/, 'a change that no poll can see replaces the pooled connection');
+	return;
+}
+
+# A poll reads the roles only after a change, even one that no statement of this server has announced.
+sub idle_polls
+{
+	my $watcher = PgraftSession->new($cluster->connection(1) . ' user=pgraft_proxy host=127.0.0.1 password=\'' . PgraftProxy::PASSWORD . "'");
+	my $n = 0;
+	my $poll = sub {
+		$n++;
+		$watcher->say("BEGIN; SELECT pg_stat_get_xact_numscans('pg_auth_members'::regclass) AS before \\gset\n"
+			  . "SELECT logins FROM pgraft_proxy_watch('test', 'primary', false, 0) \\gset\n"
+			  . "SELECT 'poll $n ' || :logins || ' ' || pg_stat_get_xact_numscans('pg_auth_members'::regclass) - :before || '.'; COMMIT");
+		$watcher->heard(qr/poll $n -?\d+ \d+[.]/, 60);
+		return $watcher->{out} =~ /poll $n (-?\d+) (\d+)[.]/;
+	};
+	my $setting = "pg_db_role_setting SET setconfig = '{work_mem=9MB}' WHERE setrole = 'shop'::regrole";
+
+	$cluster->query(1, "ALTER ROLE shop SET work_mem = '8MB'");
+	my ($hash) = $poll->();
+	$cluster->query(1, 'CREATE TABLE unrelated ()');
+	is_deeply([ $poll->() ], [ $hash, 0 ], 'a poll does not read unchanged roles');
+	for my $sql ("UPDATE $setting", "UPDATE pg_authid SET rolconnlimit = 99 WHERE rolname = 'shop'",
+		'ALTER ROLE shop CONNECTION LIMIT -1', 'ALTER ROLE shop RESET ALL')
+	{
+		my $before = $hash;
+
+		$cluster->query(1, $sql);
+		($hash) = $poll->();
+		isnt($hash, $before, "the next poll notices $sql");
+	}
+	$watcher->end;
 	return;
 }
 
