@@ -64,6 +64,7 @@ static void raise_low_settings(void);
 static void raise_to(const char *name, int value, int needed);
 static void ignore_left_settings(void);
 static void set_defaults(void);
+static void set_default_wal_buffers(void);
 static void force(const char *name, const char *value);
 static void override(const char *name, const char *value);
 static bool check_disabled(char **newval, void **extra, GucSource source);
@@ -415,6 +416,7 @@ pgraft_ha_apply_settings(void)
 	force("hot_standby", "on");
 
 	set_defaults();
+	set_default_wal_buffers();
 	raise_low_settings();
 	ignore_left_settings();
 	pgraft_set_slot_sync_defaults();
@@ -453,6 +455,20 @@ set_defaults(void)
 
 	for (i = 0; i < lengthof(defaults); i++)
 		SetConfigOption(defaults[i][0], defaults[i][1], PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
+}
+
+/*
+ * PostgreSQL takes a 32nd of shared_buffers, but at most one segment, and "pgraftctl init" makes those small.
+ * So this lifts the limit to the usual size of a segment.  An explicit -1 keeps PostgreSQL's value: each
+ * reload computes that again, and would report a pending restart.
+ */
+static void
+set_default_wal_buffers(void)
+{
+	int			buffers = Min(NBuffers / 32, DEFAULT_XLOG_SEG_SIZE / XLOG_BLCKSZ);
+
+	if (buffers > wal_segment_size / XLOG_BLCKSZ)
+		SetConfigOption("wal_buffers", psprintf("%d", buffers), PGC_POSTMASTER, PGC_S_DYNAMIC_DEFAULT);
 }
 
 /*
