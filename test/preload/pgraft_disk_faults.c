@@ -30,6 +30,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -79,6 +80,9 @@ typedef struct Control
 	int64_t		stall_checkpoints;	/* no checkpoint or restartpoint ends
 									 * while this is not 0 */
 	int64_t		read_delay_ms;	/* each read of a snapshot takes so long */
+
+	/* written here */
+	int64_t		file_system_syncs;	/* calls of syncfs() */
 } Control;
 
 static void set_up(void) __attribute__((constructor));
@@ -390,10 +394,27 @@ syncfs(int fd)
 	int			(*real_syncfs) (int);
 
 	*(void **) &real_syncfs = next_function("syncfs");
+	if (concerns(fd))
+		__sync_fetch_and_add(&control->file_system_syncs, 1);
 	if (!concerns(fd) || !control->fail_syncfs)
 		return real_syncfs(fd);
 	errno = EIO;
 	return -1;
+}
+
+/* "pg_basebackup --no-sync" flushes nothing, so it stalls at its last step. */
+int
+rename(const char *from, const char *to)
+{
+	int			(*real_rename) (const char *, const char *);
+	char		path[PATH_MAX];
+
+	*(void **) &real_rename = next_function("rename");
+	if (control != NULL && strstr(from, "/backup_manifest.tmp") != NULL && realpath(from, path) != NULL &&
+		is_below(path))
+		while (control->stall)
+			sleep_ns(POLL_NS);
+	return real_rename(from, to);
 }
 
 ssize_t

@@ -16,7 +16,7 @@ use PgraftSystem qw(append);
 # the fields of struct Control in test/preload/pgraft_disk_faults.c.
 my @disk_fields = qw(stall delay_ms fail_syncs no_space short_writes stall_snapshots fail_snapshots
   waiting syncs failed retried refused shortened stall_wal no_room fail_syncfs latency_ms startup_syncs stall_checkpoints
-  read_delay_ms);
+  read_delay_ms file_system_syncs);
 
 my %disk_states = (
 	healthy => {},

@@ -13,6 +13,8 @@
  *		DIR/pgsql_tmp.moving			the old data is removed; the copy is being moved up
  *		DIR/pg_wal/pgsql_tmp.pgraft		WAL of the copy
  *		LOCATION/pgsql_tmp.pgraft		a tablespace of the copy
+ *		DIR/pgsql_tmp.old				the old "base", and links to the old tablespaces
+ *		LOCATION/pgsql_tmp.old			the old contents of a tablespace
  *
  * PostgreSQL takes files with such names for temporary files, so base backups do not
  * contain them.  The name of the subdirectory shows the next step.  So ctl_finish_copy()
@@ -20,6 +22,8 @@
  * last move the file global/pg_control is missing, and without it no server starts.
  * Until then the old data can be started and acknowledge commits, so only the process
  * that has checked it may remove that file.  Any other one discards the copy.
+ *
+ * To remove tables takes long, so the exchange only sets them aside.  They are removed while the server starts.
  *
  * pg_rewind makes a directory equal to the source's.  It would overwrite or remove the
  * member's own files, and fail if it cannot read a file, such as lost+found.  So the
@@ -58,6 +62,7 @@
 #define WHOLE "pgsql_tmp.whole"
 #define MOVING "pgsql_tmp.moving"
 #define REWIND "pgsql_tmp.rewind"
+#define OLD "pgsql_tmp.old"
 #define PART "pgsql_tmp.pgraft"
 
 static bool rename_copy(const char *data_directory, const char *from, const char *to);
@@ -71,6 +76,7 @@ static bool uses_directory(const char *copy, const char *directory);
 static bool remove_control_file(const char *data_directory);
 static bool has_outdated_copy(const char *data_directory);
 static void discard_copy(const char *data_directory);
+static void set_tables_aside(const char *data_directory);
 static void remove_data(const char *data_directory, const char *log_directory);
 static void remove_tablespaces(const char *directory);
 static bool move_up(const char *data_directory, const char *copy, const char *log_directory);
@@ -477,6 +483,7 @@ discard_copy(const char *data_directory)
 	const char *spaces = ctl_paths(copy)->tablespaces;
 	char	  **names;
 
+	ctl_remove_old_tables(data_directory);
 	if (has_outdated_copy(data_directory))
 	{
 		(void) ctl_remove_tree(copy);
@@ -512,15 +519,50 @@ remove_data(const char *data_directory, const char *log_directory)
 	(void) unlink(ctl_paths(data_directory)->control_file);
 	if (exists(data_directory, "global"))
 		(void) fsync_fname(psprintf("%s/global", data_directory), true);
+	if (exists(data_directory, WHOLE))
+		set_tables_aside(data_directory);
 	remove_tablespaces(ctl_paths(data_directory)->tablespaces);
 	ctl_empty_disk(ctl_paths(data_directory)->wal, PART);
 	names = ctl_list_directory(data_directory);
 	for (char **name = names; *name != NULL; name++)
 		if (ctl_is_data(*name, log_directory) && strcmp(*name, "PG_VERSION") != 0 &&
 			strcmp(*name, "pg_wal") != 0 && strcmp(*name, HALF) != 0 && strcmp(*name, WHOLE) != 0 &&
-			(strcmp(*name, "pg_tblspc") != 0 || exists(data_directory, WHOLE)))
+			strcmp(*name, OLD) != 0 && (strcmp(*name, "pg_tblspc") != 0 || exists(data_directory, WHOLE)))
 			(void) ctl_remove_tree(psprintf("%s/%s", data_directory, *name));
 	ctl_free_list(names);
+}
+
+/* Renames "base" and the contents of the tablespaces.  What stays in its place is for the caller to remove. */
+static void
+set_tables_aside(const char *data_directory)
+{
+	const char *spaces = ctl_paths(data_directory)->tablespaces;
+	char	   *old = psprintf("%s/" OLD, data_directory);
+	char	  **names = ctl_list_directory(spaces);
+
+	if (exists(data_directory, "base") && mkdir(old, pg_dir_create_mode) == 0)
+		(void) rename(psprintf("%s/base", data_directory), psprintf("%s/base", old));
+	for (char **name = names; *name != NULL; name++)
+	{
+		char	   *location = ctl_read_link(psprintf("%s/%s", spaces, *name));
+
+		/* the link comes first, because only it says where to remove them */
+		if (location != NULL && symlink(location, psprintf("%s/%s", old, *name)) == 0)
+			(void) rename(psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, location), psprintf("%s/" OLD, location));
+	}
+	ctl_free_list(names);
+}
+
+void
+ctl_remove_old_tables(const char *data_directory)
+{
+	char	   *old = psprintf("%s/" OLD, data_directory);
+	char	  **names = ctl_list_directory(old);
+
+	for (char **name = names; *name != NULL; name++)
+		(void) ctl_remove_tree(psprintf("%s/%s/" OLD, old, *name));
+	ctl_free_list(names);
+	(void) ctl_remove_tree(old);
 }
 
 /* Their contents of this version; the directories belong to the administrator. */

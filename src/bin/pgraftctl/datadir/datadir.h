@@ -493,8 +493,11 @@ extern char **ctl_begin_copy(const char *data_directory, const CtlPlan *plan, bo
 /* Returns the directory of the copy until it is accepted. */
 extern char *ctl_half_copy(const char *data_directory);
 
-/* Replaces the old data by the copy.  Returns false after an error message. */
+/* Replaces the old data by the copy, which must be flushed.  Returns false after an error message. */
 extern bool ctl_accept_copy(const char *data_directory, const char *consensus_directory);
+
+/* Removes the tables that such an exchange has set aside.  The server may run. */
+extern void ctl_remove_old_tables(const char *data_directory);
 
 /* Removes a copy that was not accepted, with its tablespaces.  plan may be NULL. */
 extern void ctl_discard_copy(const char *data_directory, const CtlPlan *plan);

@@ -478,7 +478,7 @@ make_cluster_directory(const CtlOptions *options, const NewDatabase *database)
 		ctl_add_settings(psprintf("%s/postgresql.conf", half),
 						 psprintf("max_wal_size = %dMB", largest_wal(directory))) &&
 		ctl_write_file(psprintf("%s/" PGRAFT_EMPTY_FILE, half), "", 0600) &&
-		ctl_accept_copy(directory, consensus_directory) &&
+		ctl_flush_data(half) && ctl_accept_copy(directory, consensus_directory) &&
 		ctl_set_data_directory_mode(directory);
 }
 
@@ -494,6 +494,7 @@ run_initdb(const CtlOptions *options, const NewDatabase *database, char *directo
 	argv[n++] = ctl_find_program("initdb");
 	argv[n++] = "-D";
 	argv[n++] = directory;
+	argv[n++] = "--no-sync";
 	argv[n++] = "--auth-host=scram-sha-256";
 	argv[n++] = "--auth-local=peer";
 

@@ -30,8 +30,8 @@ ctl_make_witness(const char *data_directory, const char *consensus_directory, PG
 {
 	char	   *half = ctl_half_copy(data_directory);
 	char	   *argv[] = {
-		ctl_find_program("initdb"), "-D", half, "--auth-local=peer", "--auth-host=scram-sha-256", "--wal-segsize=1",
-		ctl_implies_sql_ascii(NULL) ? "--encoding=UTF8" : NULL, NULL
+		ctl_find_program("initdb"), "-D", half, "--no-sync", "--auth-local=peer", "--auth-host=scram-sha-256",
+		"--wal-segsize=1", ctl_implies_sql_ascii(NULL) ? "--encoding=UTF8" : NULL, NULL
 	};
 
 	if (!ctl_make_directory(data_directory, pg_dir_create_mode))
@@ -53,7 +53,7 @@ ctl_prepare_witness(const char *postgres, const char *data_directory)
 	};
 
 	return ctl_run_quietly(argv, CTL_LONG_WORK) == 0 && ctl_guard_data(data_directory) &&
-		ctl_sync_tree(data_directory);
+		ctl_flush_data(data_directory);
 }
 
 /* Timeouts and limits of pgraft should be equal on all members.  Names and paths are not. */

@@ -122,6 +122,8 @@ try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, 
 		(void) ctl_mark_repair_begun(data_directory);
 	slot = source->is_source_host ? NULL : ctl_create_copy_slot(source->conninfo, node_id);
 	outcome = run_base_backup(options, &plan, remove_old, keeps_old, source, slot, node_id);
+	if (outcome == CTL_TRANSFER_DONE && !ctl_flush_data(ctl_half_copy(data_directory)))
+		outcome = CTL_TRANSFER_FAILED;
 	if (outcome == CTL_TRANSFER_FAILED && has_old && !remove_old && old_data_is_in_the_way(&plan))
 		outcome = CTL_TRANSFER_NO_ROOM;
 	if (outcome != CTL_TRANSFER_DONE)
@@ -146,13 +148,14 @@ run_base_backup(const CtlCopyOptions *options, const CtlPlan *plan, bool remove_
 				const CtlSource *source, const char *slot, const char *node_id)
 {
 	const char *data_directory = options->data_directory;
-	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 13));
+	char	  **argv = pg_malloc0(sizeof(char *) * (plan->n + 14));
 	CtlCopySlot on_primary = {source->conninfo, slot};
 	int			n = 0;
 
 	argv[n++] = ctl_find_program("pg_basebackup");
 	argv[n++] = "--no-password";
 	argv[n++] = "--no-clean";	/* so that a full disk still shows */
+	argv[n++] = "--no-sync";
 	argv[n++] = "--checkpoint=fast";
 	argv[n++] = "--label=" PGRAFT_COPY_LABEL;
 	argv[n++] = "--wal-method=stream";

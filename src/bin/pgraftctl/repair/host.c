@@ -149,6 +149,9 @@ ctl_run_host(CtlPolicyHost *host, PgraftActionResult (*act) (CtlPolicyHost *host
 		ctl_decide(host);
 		host->input.result = act(host);
 	} while (host->action.kind != PGRAFT_DO_EXIT);
+
+	/* no start may have followed the repair */
+	ctl_remove_old_tables(host->directory);
 	return host->action.succeeded ? CTL_OK : CTL_FAILED;
 }
 

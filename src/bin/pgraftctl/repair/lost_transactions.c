@@ -300,10 +300,8 @@ is_kept(const char *name)
 static bool
 copy_data(const char *from, const char *to)
 {
-	char	   *flush[] = {"sync", "--file-system", unconstify(char *, to), NULL};
-
 	return copy_entries(from, to) && copy_entries(ctl_paths(from)->wal, ctl_paths(to)->wal) &&
-		copy_tablespaces(from, to) && ctl_run(flush, CTL_LONG_WORK) == 0;
+		copy_tablespaces(from, to) && ctl_flush_data(to);
 }
 
 /* PostgreSQL wants links in pg_tblspc.  These are relative, so that the copy can be moved. */

@@ -68,7 +68,8 @@ ctl_rewind(const char *data_directory, const char *consensus_directory, const ch
 	if (outcome == CTL_REWIND_DONE)
 	{
 		bool		usable = was_rewound(directory, data_directory, conninfo, &shared) &&
-			check_tablespaces(directory) && ctl_check_rewound_checksums(directory, had_checksums);
+			check_tablespaces(directory) && ctl_check_rewound_checksums(directory, had_checksums) &&
+			ctl_flush_data(directory);
 
 		source->deposed = usable && !ctl_confirm_primary(source);
 		if (usable && !source->deposed && ctl_write_auto(directory))
@@ -100,7 +101,9 @@ rewind_in(const char *data_directory, const char *directory, const char *conninf
 
 	while (failures < CTL_ATTEMPTS)
 	{
-		char	   *argv[7] = {ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "-D", unconstify(char *, directory)};
+		char	   *argv[8] = {
+			ctl_find_program("pg_rewind"), "--no-ensure-shutdown", "--no-sync", "-D", unconstify(char *, directory)
+		};
 		CtlTransfer outcome;
 		uint64		before;
 

@@ -88,8 +88,11 @@ ctl_restore_member(CtlOptions *options, const CtlIdentity *identity, const char 
 	}
 	*is_ready = restore->search.primary.address != NULL;
 	if (replace_data(options, &member, recovery))
+	{
+		ctl_remove_old_tables(directory);
 		return ctl_flush_data(directory) &&
 			ctl_renew_request(*is_ready ? PGRAFT_RESTORE_READY : PGRAFT_RESTORE_PENDING, 0, 0);
+	}
 	if (ctl_end_requested)
 		pg_log_error("the restore was cancelled, and the other members keep their data");
 	pg_log_error_hint(ctl_end_requested ? "Repeat the command, with the same or another target." :

@@ -164,6 +164,7 @@ ctl_start_server(const char *data_directory, const char *const *settings, int ti
 	unit = is_usual ? ctl_start_in_service(data_directory, timeout_seconds) : NULL;
 	postmaster = unit != NULL ? ctl_server_pid(data_directory) :
 		launch(data_directory, remembered_argv != NULL ? remembered_argv : argv, log_file);
+	ctl_remove_old_tables(data_directory);
 	if (wait_for_start(data_directory, postmaster, timeout_seconds))
 	{
 		if (unit != NULL)
