@@ -1,11 +1,11 @@
 /*-------------------------------------------------------------------------
  *
  * file_access.c
- *	  Lets members call the functions of pg_rewind in a database that has no grants for them.
+ *	  Lets members call the functions of pg_rewind, and run CHECKPOINT, without grants.
  *
  * Runs in sessions.  Only the database "postgres" has these grants, and it can be dropped.  Grants in template1
  * would be in each new database, and so in its dumps.  This file serves only roles that have REPLICATION,
- * which can already read the data directory with a base backup.
+ * which can already read the data directory, and force a checkpoint, with a base backup.
  *
  * PostgreSQL has no hook for the privileges of functions.  It checks them when it initializes a plan, so that
  * step runs as the superuser.  The plan is still created and executed as the member.  Initialization can
@@ -30,6 +30,7 @@
 #include "miscadmin.h"
 #include "nodes/nodeFuncs.h"
 #include "optimizer/planner.h"
+#include "tcop/utility.h"
 #include "utils/acl.h"
 #include "utils/fmgroids.h"
 #include "utils/lsyscache.h"
@@ -41,13 +42,19 @@
 
 static PlannedStmt *plan_query(PGRAFT_PLANNER_PARAMETERS);
 static void start_executor(QueryDesc *query, int flags);
+static void process_utility(PlannedStmt *statement, const char *query_string,
+							bool read_only_tree, ProcessUtilityContext context,
+							ParamListInfo parameters, QueryEnvironment *environment,
+							DestReceiver *destination, QueryCompletion *completion);
 static bool is_member_without_grants(Oid role);
+static bool is_member(Oid role);
 static bool has_unsafe_node(Node *node, void *reads_files);
 static bool is_unsafe_query(Query *query, void *reads_files);
 static bool is_unsafe_function(Oid function, void *reads_files);
 
 static planner_hook_type previous_planner = NULL;
 static ExecutorStart_hook_type previous_executor_start = NULL;
+static ProcessUtility_hook_type previous_process_utility = NULL;
 
 void
 pgraft_ha_install_file_access(void)
@@ -56,6 +63,8 @@ pgraft_ha_install_file_access(void)
 	planner_hook = plan_query;
 	previous_executor_start = ExecutorStart_hook ? ExecutorStart_hook : standard_ExecutorStart;
 	ExecutorStart_hook = start_executor;
+	previous_process_utility = ProcessUtility_hook ? ProcessUtility_hook : standard_ProcessUtility;
+	ProcessUtility_hook = process_utility;
 }
 
 /*
@@ -98,17 +107,45 @@ start_executor(QueryDesc *query, int flags)
 	SetUserIdAndSecContext(member, context);
 }
 
-/* Returns whether a role has REPLICATION and belongs to pgraft_replication, but may not read files here. */
+/* Runs a utility statement, and a member's CHECKPOINT as the superuser.  That fires no event trigger. */
+static void
+process_utility(PlannedStmt *statement, const char *query_string, bool read_only_tree,
+				ProcessUtilityContext context, ParamListInfo parameters,
+				QueryEnvironment *environment, DestReceiver *destination,
+				QueryCompletion *completion)
+{
+	bool		is_lent = IsA(statement->utilityStmt, CheckPointStmt) && is_member(GetUserId());
+	Oid			user;
+	int			security;
+
+	GetUserIdAndSecContext(&user, &security);
+	if (is_lent)
+		SetUserIdAndSecContext(BOOTSTRAP_SUPERUSERID,
+							   security | SECURITY_LOCAL_USERID_CHANGE | SECURITY_RESTRICTED_OPERATION);
+	previous_process_utility(statement, query_string, read_only_tree, context,
+							 parameters, environment, destination, completion);
+	if (is_lent)
+		SetUserIdAndSecContext(user, security);
+}
+
+/* Returns whether a role is a member's, but may not read files here. */
 static bool
 is_member_without_grants(Oid role)
+{
+	return is_member(role) &&
+		pgraft_function_aclcheck(F_PG_READ_BINARY_FILE_TEXT, role, ACL_EXECUTE) != ACLCHECK_OK;
+}
+
+/* Returns whether a role has REPLICATION and belongs to pgraft_replication, and is no superuser. */
+static bool
+is_member(Oid role)
 {
 	Oid			group;
 
 	if (superuser_arg(role) || !has_rolreplication(role))
 		return false;
 	group = get_role_oid("pgraft_replication", true);
-	return OidIsValid(group) && has_privs_of_role(role, group) &&
-		pgraft_function_aclcheck(F_PG_READ_BINARY_FILE_TEXT, role, ACL_EXECUTE) != ACLCHECK_OK;
+	return OidIsValid(group) && has_privs_of_role(role, group);
 }
 
 /* Returns whether a tree has anything but what the queries of pg_rewind and pgraftctl need. */

@@ -131,8 +131,7 @@ prepare_server(const CtlApply *apply)
 static bool
 prepare_restart(const CtlApply *apply)
 {
-	if (ctl_server_is_running(apply->facts->data_directory))
-		PQclear(ctl_try_query(ctl_connect_to_postgres(apply->facts->data_directory), "CHECKPOINT", 0, NULL, apply->options->timeout_seconds));
+	ctl_checkpoint_before_stop(apply->facts->data_directory, apply->options->timeout_seconds);
 	return ctl_keep_stopped(apply->facts->data_directory);
 }
 

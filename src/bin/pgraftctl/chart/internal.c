@@ -24,6 +24,7 @@
 
 static int	run_volume(CtlOptions *options);
 static int	run_begin_init(CtlOptions *options);
+static int	run_checkpoint(CtlOptions *options);
 static int	run_password(CtlOptions *options);
 static int	run_password_sql(CtlOptions *options);
 
@@ -49,6 +50,16 @@ static const CtlCommand begin_init_command = {
 	.run = run_begin_init
 };
 
+static const CtlCommand checkpoint_command = {
+	.name = "internal checkpoint",
+	.required = "-D DIR",
+	.summary = "let a server write its checkpoint before a stop",
+	.details = "Does what `stop` does first.  A checkpoint that fails or takes too long is no error.",
+	.example = "internal checkpoint -D /var/lib/postgresql/data",
+	.options = {&ctl_opt_pgdata},
+	.run = run_checkpoint
+};
+
 static const CtlCommand password_command = {
 	.name = "internal password",
 	.summary = "print the password in a password file",
@@ -69,7 +80,7 @@ static const CtlCommand password_sql_command = {
 };
 
 static const CtlCommand *const subcommands[] = {
-	&ctl_cmd_apply_values, &volume_command, &begin_init_command, &password_command,
+	&ctl_cmd_apply_values, &volume_command, &begin_init_command, &checkpoint_command, &password_command,
 	&password_sql_command, NULL
 };
 
@@ -111,6 +122,15 @@ run_begin_init(CtlOptions *options)
 		return CTL_USAGE;
 	spec.data_directory = options->data_directory;
 	return ctl_record_progress(&spec, "", false) ? CTL_OK : CTL_FAILED;
+}
+
+static int
+run_checkpoint(CtlOptions *options)
+{
+	if (!ctl_require_directory(&options->data_directory))
+		return CTL_USAGE;
+	ctl_checkpoint_before_stop(options->data_directory, CTL_CHECKPOINT_SECONDS);
+	return CTL_OK;
 }
 
 static int

@@ -172,6 +172,9 @@ extern const char *ctl_objects_version(PGconn *connection);
 /* Sets the user's part of CTL_USER_TIMEOUT. */
 extern void ctl_allow_statements(int seconds);
 
+/* Returns the timeout for a statement within a wait.  It gets a moment even after the deadline. */
+extern int	ctl_seconds_left(const CtlWait *wait);
+
 /*
  * The silent query: sends it and returns its last result, which may be an error.  Returns NULL if none
  * comes in time, and the connection is of no use then.  Prints no message.
@@ -379,6 +382,20 @@ extern void ctl_keep_port(CtlOptions *options);
 
 /* Like ctl_poll_own().  Returns false after an error message if the server does not report its role. */
 extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
+
+/* ---- checkpoint.c ---- */
+
+/* A stop is put off by at most so much for a checkpoint. */
+#define CTL_CHECKPOINT_SECONDS 30
+
+/*
+ * Lets the server of a data directory write a checkpoint, if it accepts connections.  Waits for at most
+ * `seconds` or that limit.
+ */
+extern void ctl_checkpoint_before_stop(const char *data_directory, int seconds);
+
+/* Runs CHECKPOINT.  Returns false if that fails or takes longer; in the latter case the connection is silent. */
+extern bool ctl_checkpoint(PGconn *connection, int seconds);
 
 /* ---- members.c ---- */
 

@@ -83,6 +83,12 @@ ctl_allow_statements(int seconds)
 	statement_seconds = seconds + SERVER_SECONDS;
 }
 
+int
+ctl_seconds_left(const CtlWait *wait)
+{
+	return (int) Max(ctl_wait_left_ms(wait) / 1000, CTL_PROBE_SECONDS);
+}
+
 /* Runs a statement with CTL_USER_TIMEOUT. */
 static PGresult *
 run_statement(PGconn *connection, const char *sql, int n_params, const char *const *params)

@@ -238,6 +238,7 @@ finish(CtlOptions *options, CtlRecord *record)
 		(own.answers && own.role == NULL))
 	{
 		ctl_progress("Restarting the server ...\n");
+		ctl_checkpoint_before_stop(directory, options->timeout_seconds);
 		if (!ctl_restart_member(directory, PGRAFT_FOR_ADOPT, record->unit, options->timeout_seconds))
 		{
 			(void) undo(options, record);
@@ -295,6 +296,8 @@ undo(const CtlOptions *options, CtlRecord *record)
 		return CTL_OK;			/* nothing was changed */
 	printf("Undoing all changes ...\n");
 	fflush(stdout);
+	if (restart)
+		ctl_checkpoint_before_stop(directory, options->timeout_seconds);
 	if ((restart && ctl_server_is_running(directory) && ctl_stop_server(directory) != CTL_OK) ||
 		!ctl_make_plain(directory, record, false) ||
 		(restart && !ctl_restart_member(directory, PGRAFT_FOR_ADOPT, record->unit, options->timeout_seconds)))

@@ -166,6 +166,9 @@ ctl_from_with_password(const CtlOptions *options)
 static bool
 configure_member(const CtlJoin *join)
 {
+	/* a standby that is taken over is restarted */
+	if (!join->is_complete)
+		ctl_checkpoint_before_stop(join->directory, join->options->timeout_seconds);
 	if (!ctl_forget_old_primary(&join->standby) || !ctl_configure_server(ctl_member_spec(join->options)) ||
 		(join->predecessor.settings != NULL &&
 		 !ctl_add_settings(ctl_member_file(join->directory), join->predecessor.settings)) ||

@@ -255,7 +255,10 @@ continue_standalone(const CtlOptions *options, CtlRecord *record, bool follows)
 
 	ctl_exit_unless(!follows || ctl_keep_stopped(directory));
 	if (ctl_was_member(directory) && ctl_server_is_running(directory))
+	{
+		ctl_checkpoint_before_stop(directory, options->timeout_seconds);
 		ctl_exit_unless(ctl_stop_server(directory) == CTL_OK);
+	}
 	ctl_exit_unless((!follows || remove_slot_copies(directory)) &&
 					ctl_make_plain(directory, record, follows));
 	if (follows)

@@ -66,6 +66,8 @@ static int	run_prepare_stop(CtlOptions *options);
 static int	prepare(void *argument);
 static void await_role(const char *data_directory, CtlOwn *own);
 static bool lacks_ha_mode(const char *data_directory);
+static void await_checkpoint(CtlOptions *options, PGconn *connection);
+static int	write_checkpoint(void *argument);
 static char *observe(PGconn *connection, PgraftDepartureFacts *facts);
 static void request_switchover(PGconn *connection);
 static int	report_step(PgraftDeparture step, bool has_tried, const char *primary);
@@ -75,7 +77,7 @@ const CtlCommand ctl_cmd_prepare_stop = {
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
 	.summary = "switch over before a primary is stopped",
-	.details = "Switches over if the server in `DIR` is the primary, and returns when it may be stopped.  "
+	.details = "Lets the server in `DIR` write a checkpoint, switches over if it is the primary, and returns when it may be stopped.  "
 	"The systemd units run it as `ExecStop`.  There is no switchover while the cluster is paused, or if no "
 	"successor or no majority would remain, as when all machines shut down.\n"
 	"`--timeout` limits the whole command.  The exit status is 1 if the server may still be the primary of "
@@ -123,6 +125,7 @@ prepare(void *argument)
 	ctl_use_local_server(options);
 	if ((connection = ctl_connect(options)) == NULL)
 		return CTL_FAILED;
+	await_checkpoint(options, connection);
 	do
 	{
 		char	   *primary = observe(connection, &facts);
@@ -191,6 +194,34 @@ lacks_ha_mode(const char *data_directory)
 	}
 	PQfinish(connection);
 	return lacks;
+}
+
+/*
+ * Lets the server write its checkpoint.  That precedes the decision, which must be fresh at the stop.  If it
+ * takes a while, the lock keeps a primary that stops too from switching over to this member.
+ */
+static void
+await_checkpoint(CtlOptions *options, PGconn *connection)
+{
+	CtlChild	child = {0};
+
+	ctl_spawn_function(&child, write_checkpoint, options);
+	while (!ctl_end_requested && !ctl_await_child(&child, RENEW_MS))
+	{
+		PQclear(ctl_try_query(connection, ANNOUNCE, 0, NULL, CTL_PROBE_SECONDS));
+		if (ctl_is_silent(connection))
+			ctl_reset(connection);
+	}
+}
+
+/* Most of the time is left for the switchover. */
+static int
+write_checkpoint(void *argument)
+{
+	const CtlOptions *options = argument;
+
+	ctl_checkpoint_before_stop(options->data_directory, options->timeout_seconds / 3);
+	return CTL_OK;
 }
 
 /* Reads the facts that the server has, and returns the primary's number.  Exits if that fails. */

@@ -72,7 +72,7 @@ const CtlCommand ctl_cmd_stop = {
 	.group = CTL_GROUP_SERVER,
 	.required = "-D DIR",
 	.summary = "stop a server, and its supervisor",
-	.details = "Stops the server in `DIR` with a fast shutdown, and waits until it has stopped.  A server "
+	.details = "Stops the server in `DIR` with a checkpoint and a fast shutdown, and waits until it has stopped.  A server "
 	"that is already stopped is not an error.  If the server is the primary, another member takes over, "
 	"unless the cluster is paused.  Under pgraft's systemd units that is a switchover, and otherwise a failover.\n"
 	"If a systemd service runs the server, the command stops that service with `sudo`.  If "
@@ -199,6 +199,7 @@ run_stop(CtlOptions *options)
 		return CTL_FAILED;
 	}
 	ctl_warn_of_slots_at_stop(directory);
+	ctl_checkpoint_before_stop(directory, options->timeout_seconds / 2);
 	if (manager.ends_with_process && !ctl_runs_in_unit(manager.unit))
 	{
 		if (ctl_queue_stop(&manager))

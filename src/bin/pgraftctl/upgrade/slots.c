@@ -49,7 +49,6 @@ static char *await_slots(const CtlOptions *options, PGconn *connection, CtlWait 
 static bool await_slot(PGconn *connection, const char *conninfo, const Slot *slot,
 					   const char *end, CtlWait *wait);
 static bool is_drained(const char *conninfo, const Slot *slot, const CtlWait *wait);
-static int	seconds_left(const CtlWait *wait);
 static Slot *slot_in_row(const PGresult *rows, int row);
 static bool is_named(const char *name);
 static bool accept_loss(bool is_accepted, const char *name, const char *reason);
@@ -119,7 +118,7 @@ ctl_await_consumers(const CtlOptions *options, PGconn *hold, CtlWait *wait)
 	ctl_progress("Waiting for the consumers of logical slots ...\n");
 
 	/* flushes asynchronous commits */
-	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, seconds_left(wait)));
+	PQclear(ctl_try_query(hold, "CHECKPOINT", 0, NULL, ctl_seconds_left(wait)));
 	if (PQstatus(hold) != CONNECTION_OK || ctl_is_silent(hold))
 		return ctl_fail("could not write a checkpoint while the clients were paused: %s", ctl_reason(hold));
 	late = await_slots(options, hold, wait);
@@ -193,7 +192,7 @@ static bool
 is_drained(const char *conninfo, const Slot *slot, const CtlWait *wait)
 {
 	PGconn	   *connection = ctl_connect_within(ctl_with_option(conninfo, "dbname", slot->database), CTL_ANSWER_SECONDS);
-	int			seconds = seconds_left(wait);
+	int			seconds = ctl_seconds_left(wait);
 	const char *copy[] = {psprintf("pgraft_upgrade%d", PQbackendPID(connection)), slot->values[1]};
 	PGresult   *change = NULL;
 	bool		drained;
@@ -205,13 +204,6 @@ is_drained(const char *conninfo, const Slot *slot, const CtlWait *wait)
 	PQclear(change);
 	PQfinish(connection);
 	return drained;
-}
-
-/* Returns the timeout for a statement, which gets a moment even after the deadline. */
-static int
-seconds_left(const CtlWait *wait)
-{
-	return (int) Max(ctl_wait_left_ms(wait) / 1000, CTL_PROBE_SECONDS);
 }
 
 /* Returns the slot of a row that begins with its name, plugin, two_phase and database. */

@@ -176,7 +176,7 @@ await_primary(const CtlUpgrade *upgrade, PGconn *own)
 		 * write
 		 */
 		else if (followed && !state.follows && !state.has_other_database)
-			PQclear(PQexec(own, "CHECKPOINT"));
+			(void) ctl_checkpoint(own, CTL_CHECKPOINT_SECONDS);
 		followed = state.follows;
 		if ((id = state.node) != NULL && state.follows &&
 			(primary != NULL || (primary = announce(upgrade, id)) != NULL))
