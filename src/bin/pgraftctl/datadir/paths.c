@@ -122,13 +122,20 @@ packaged_file(const char *data_directory)
 {
 	static char last_directory[MAXPGPATH];
 	static char last_file[MAXPGPATH];
+	static uint64 last_fingerprint;
 	char	   *root = ctl_packaged_directory();
+	bool		is_same = strcmp(last_directory, data_directory) == 0;
+	uint64		fingerprint;
 	char	  **versions;
 	char	   *found = NULL;
 
 	/* the search runs "postgres" once for each cluster */
-	if (strcmp(last_directory, data_directory) == 0 && access(last_file, F_OK) == 0)
+	if (is_same && access(last_file, F_OK) == 0)
 		return pg_strdup(last_file);
+	fingerprint = ctl_tree_fingerprint(psprintf("%s/.", root));
+	if (is_same && last_file[0] == '\0' && fingerprint == last_fingerprint)
+		return NULL;
+	last_fingerprint = fingerprint;
 	versions = ctl_list_directory(root);
 	for (char **version = versions; *version != NULL && found == NULL; version++)
 	{

@@ -123,7 +123,8 @@ look_up(const char *data_directory, const char *name, char **value)
 			*value = item[length] == '=' ? pg_strdup(item + length + 1) : NULL;
 			return ANSWER_GIVEN;
 		}
-	answer = ask_postgres(data_directory, name, value);
+	*value = NULL;
+	answer = cache.has_main_file ? ask_postgres(data_directory, name, value) : ANSWER_REFUSED;
 	if (answer == ANSWER_GIVEN)
 		append_item(&cache.answers, *value != NULL ? psprintf("%s=%s", name, *value) : name);
 	return answer;

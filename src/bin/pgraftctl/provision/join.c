@@ -283,7 +283,7 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 									join->name, join->id);
 	PGconn	   *own = ctl_connect_within(psprintf("%s %s", join->source.login, ctl_local_conninfo(options)), CTL_ANSWER_SECONDS);
 	CtlWait		wait = ctl_begin_wait("the new member to stream from the primary",
-									  CTL_SECONDS(options->timeout_seconds), CTL_POLL_MS);
+									  CTL_SECONDS(options->timeout_seconds), CTL_TIGHT_POLL_MS);
 	char	   *before = pg_strdup("");
 	bool		follows = false;
 
@@ -299,6 +299,8 @@ wait_until_it_follows(const CtlJoin *join, PGconn *connection)
 			before = pg_strdup(replayed);
 		}
 		pg_free(replayed);
+		if (ctl_waited_ms(&wait) >= CTL_SECONDS(1))
+			wait.poll_ms = CTL_POLL_MS;
 	} while (!follows && ctl_keep_waiting(&wait));
 	PQfinish(own);
 	if (!follows)

@@ -274,7 +274,7 @@ static bool
 wait_for_start(const char *data_directory, pid_t postmaster, int timeout_seconds)
 {
 	CtlWait		wait = ctl_begin_wait("the server to start",
-									  CTL_SECONDS(timeout_seconds), CTL_FAST_POLL_MS);
+									  CTL_SECONDS(timeout_seconds), CTL_TIGHT_POLL_MS);
 	char	   *before = pg_strdup("");
 
 	while (is_alive(data_directory, postmaster) && !ctl_end_requested)
