@@ -8,8 +8,8 @@
  * The hashes of rows are added, so the order of the rows does not matter.
  *
  * A poll keeps the hash of all until one of its sources changes.  Cache invalidations announce that for the
- * catalogs, after the commit, and on a standby too.  But pg_db_role_setting has no cache, and its messages reach
- * no callback.  So that catalog alone is read again after any message.
+ * catalogs, after the commit, and on a standby too.  But pg_db_role_setting has no cache, and its messages
+ * reach no callback.  So that catalog alone is read again after any message.
  *
  * The filter for the addresses of clients depends on roles and databases, so it is part of the same answer.
  *
@@ -146,8 +146,14 @@ pgraft_hash_logins(void)
 static Sources
 note_sources(void)
 {
+	Sources		sources;
+
 	AcceptInvalidationMessages();
-	return (Sources) {pgraft_catalog_changes(), pgraft_sum_proxy_counters(), PgReloadTime, SharedInvalidMessageCounter};
+	sources.catalog_changes = pgraft_catalog_changes();
+	sources.counters = pgraft_sum_proxy_counters();
+	sources.reloaded_at = PgReloadTime;
+	sources.messages = SharedInvalidMessageCounter;
+	return sources;
 }
 
 /* Returns whether read_logins() would return the same hash as the last time. */

@@ -95,6 +95,7 @@ static int	is_snapshot(int fd);
 static int	is_checkpoint_file(int fd);
 static int	is_startup_process(void);
 static int	copies_server(void);
+static void await_end_of_stall(void);
 static int	before_sync(int fd);
 static int	record_failed_file(int fd, int add);
 static int	refuse_write(int fd, off_t end);
@@ -264,6 +265,17 @@ copies_server(void)
 		strcmp(program_invocation_short_name, "pg_rewind") == 0;
 }
 
+static void
+await_end_of_stall(void)
+{
+	if (!control->stall)
+		return;
+	__sync_fetch_and_add(&control->waiting, 1);
+	while (control->stall)
+		sleep_ns(POLL_NS);
+	__sync_fetch_and_sub(&control->waiting, 1);
+}
+
 /* Waits as it is told to; -1 when the flush must fail. */
 static int
 before_sync(int fd)
@@ -277,13 +289,7 @@ before_sync(int fd)
 			sleep_ns(POLL_NS);
 		return 0;
 	}
-	if (control->stall)
-	{
-		__sync_fetch_and_add(&control->waiting, 1);
-		while (control->stall)
-			sleep_ns(POLL_NS);
-		__sync_fetch_and_sub(&control->waiting, 1);
-	}
+	await_end_of_stall();
 	if (control->stall_snapshots && is_snapshot(fd))
 	{
 		__sync_fetch_and_add(&control->waiting, 1);
@@ -412,8 +418,7 @@ rename(const char *from, const char *to)
 	*(void **) &real_rename = next_function("rename");
 	if (control != NULL && strstr(from, "/backup_manifest.tmp") != NULL && realpath(from, path) != NULL &&
 		is_below(path))
-		while (control->stall)
-			sleep_ns(POLL_NS);
+		await_end_of_stall();
 	return real_rename(from, to);
 }
 

@@ -84,7 +84,8 @@ checkpoint_primary(const char *data_directory, const CtlState *state, const CtlW
 static void
 await_replay(PGconn *own, const char *lsn, const CtlWait *limit)
 {
-	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(Min(ctl_seconds_left(limit), CTL_ANSWER_SECONDS)), CTL_TIGHT_POLL_MS);
+	int			seconds = Min(ctl_seconds_left(limit), CTL_ANSWER_SECONDS);
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(seconds), CTL_TIGHT_POLL_MS);
 
 	while (ctl_value(ctl_try_query(own, IS_BEHIND, 1, &lsn, CTL_PROBE_SECONDS)) != NULL)
 		if (!ctl_keep_waiting(&wait))

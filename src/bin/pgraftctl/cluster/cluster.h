@@ -394,7 +394,7 @@ extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
  */
 extern void ctl_checkpoint_before_stop(const char *data_directory, int seconds);
 
-/* Runs CHECKPOINT.  Returns false if that fails or takes longer; in the latter case the connection is silent. */
+/* Runs CHECKPOINT.  Returns false if that fails, or takes longer and leaves the connection silent. */
 extern bool ctl_checkpoint(PGconn *connection, int seconds);
 
 /* ---- members.c ---- */

@@ -23,7 +23,7 @@
  * Until then the old data can be started and acknowledge commits, so only the process
  * that has checked it may remove that file.  Any other one discards the copy.
  *
- * To remove tables takes long, so the exchange only sets them aside.  They are removed while the server starts.
+ * The exchange only sets the old tables aside.  They are removed while the server starts.
  *
  * pg_rewind makes a directory equal to the source's.  It would overwrite or remove the
  * member's own files, and fail if it cannot read a file, such as lost+found.  So the

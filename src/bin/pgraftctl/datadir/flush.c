@@ -40,8 +40,9 @@ ctl_flush_data(const char *data_directory)
 	const CtlPaths *paths = ctl_paths(data_directory);
 	char	  **spaces = ctl_list_directory(paths->tablespaces);
 	Flushed		flushed = {0};
-	bool		done = flush_file_system(&flushed, paths->directory) && flush_file_system(&flushed, paths->wal);
+	bool		done;
 
+	done = flush_file_system(&flushed, paths->directory) && flush_file_system(&flushed, paths->wal);
 	for (char **name = spaces; *name != NULL && done; name++)
 		done = flush_file_system(&flushed, psprintf("%s/%s", paths->tablespaces, *name));
 	ctl_free_list(spaces);
@@ -49,7 +50,7 @@ ctl_flush_data(const char *data_directory)
 	return done;
 }
 
-/* Flushes the file system of a directory, if there is one, and once.  Returns false after an error message. */
+/* Flushes the file system of a directory, if there is one, and once.  Returns false after an error. */
 static bool
 flush_file_system(Flushed *flushed, const char *directory)
 {
