@@ -6,7 +6,8 @@
  * The shutdown then has little to write, and the next start little to replay.  A standby's checkpoint cannot
  * be later than the primary's last one, so a standby that is far beyond that asks the primary for another.
  *
- * Nothing depends on it.  After a failure or the time limit, the shutdown does what is left.
+ * Nothing depends on it.  After a failure or the time limit, the shutdown does what is left.  A child process
+ * does the work, so that neither a fatal error nor a file whose read hangs can prevent the stop.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -17,7 +18,11 @@
  */
 #include "pgraftctl.h"
 
+#include <signal.h>
+
 #include "cluster/cluster.h"
+#include "server/server.h"
+#include "util/spawn.h"
 
 /* Whether a standby would replay over 1 MB again, and will reach a new checkpoint soon. */
 #define NEEDS_NEW_CHECKPOINT \
@@ -26,13 +31,39 @@
 
 #define IS_BEHIND "SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() < $1::pg_catalog.pg_lsn"
 
+typedef struct Job
+{
+	const char *directory;
+	CtlWait		limit;
+} Job;
+
+static int	write_checkpoint(void *argument);
 static char *checkpoint_primary(const char *data_directory, const CtlState *state, const CtlWait *limit);
 static void await_replay(PGconn *own, const char *lsn, const CtlWait *limit);
 
 void
 ctl_checkpoint_before_stop(const char *data_directory, int seconds)
 {
-	CtlWait		limit = ctl_begin_wait(NULL, CTL_SECONDS(Min(seconds, CTL_CHECKPOINT_SECONDS)), 0);
+	int			most = Min(seconds, CTL_CHECKPOINT_SECONDS);
+	Job			job = {data_directory, ctl_begin_wait(NULL, CTL_SECONDS(most), 0)};
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(most + CTL_ANSWER_SECONDS), 0);
+	CtlChild	child = {0};
+
+	if (!ctl_is_ready(data_directory))
+		return;
+	ctl_spawn_function(&child, write_checkpoint, &job);
+	while (!ctl_wait_is_over(&wait))
+		if (ctl_await_child(&child, CTL_SLICE_MS))
+			return;
+	(void) ctl_end_child(&child, SIGKILL);
+}
+
+/* The argument is a Job.  The login for the primary is in the configuration. */
+static int
+write_checkpoint(void *argument)
+{
+	const char *data_directory = ((const Job *) argument)->directory;
+	CtlWait		limit = ((const Job *) argument)->limit;
 	PGconn	   *own = ctl_connect_to_own(data_directory);
 	CtlState	state;
 	char	   *lsn;
@@ -40,12 +71,14 @@ ctl_checkpoint_before_stop(const char *data_directory, int seconds)
 	if (ctl_checkpoint(own, ctl_seconds_left(&limit)) &&
 		ctl_query_state(own, CTL_PROBE_SECONDS, &state) && state.follows &&
 		ctl_value(ctl_try_query(own, NEEDS_NEW_CHECKPOINT, 0, NULL, CTL_PROBE_SECONDS)) != NULL &&
+		ctl_why_unreadable(data_directory) == NULL &&
 		(lsn = checkpoint_primary(data_directory, &state, &limit)) != NULL)
 	{
 		await_replay(own, lsn, &limit);
 		(void) ctl_checkpoint(own, ctl_seconds_left(&limit));
 	}
 	PQfinish(own);
+	return CTL_OK;
 }
 
 bool
