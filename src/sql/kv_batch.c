@@ -101,6 +101,7 @@ static void
 read_batch(BatchState *state)
 {
 	PgraftBatch *batch = &state->batch;
+	PlanState  *outer = linitial(state->node.custom_ps);
 	MemoryContext caller;
 
 	MemoryContextReset(state->context);
@@ -109,10 +110,11 @@ read_batch(BatchState *state)
 	state->next_row = 0;
 	state->n_batches++;
 	*batch = (PgraftBatch) {.number = batch->number + 1};
+	batch->may_run_again = !bms_is_empty(outer->plan->extParam);
 	while (list_length(state->keys_of_rows) < state->max_rows &&
 		   MemoryContextMemAllocated(state->context, false) < BATCH_BYTES)
 	{
-		TupleTableSlot *row = ExecProcNode(linitial(state->node.custom_ps));
+		TupleTableSlot *row = ExecProcNode(outer);
 		PgraftKvSpans *keys;
 
 		batch->is_last = TupIsNull(row);

@@ -76,6 +76,7 @@ typedef struct Evaluation
 	const PgraftAccess *access; /* NULL = no warning, or no further one */
 	int			next_step;
 	int			next_value;
+	bool		is_decided;		/* so values are skipped, and count as null */
 } Evaluation;
 
 static bool locale_sorts_bytes(const char *name);
@@ -85,7 +86,7 @@ static bool translate_call(Translation *t, Oid function, Oid collation, const Li
 static Step step_of(Oid function, Oid collation);
 static bool is_known(const Translation *t, Expr *value);
 static void add_step(Translation *t, int step);
-static void evaluate(Evaluation *e, PgraftKvSpans *set);
+static bool evaluate(Evaluation *e, PgraftKvSpans *set);
 static int	next_step(Evaluation *e);
 static bool next_value(Evaluation *e, Datum *value);
 static void add_matches(Evaluation *e, PgraftKvSpans *set, Step step, Oid collation, Datum value,
@@ -335,23 +336,28 @@ PgraftKvSpans
 pgraft_evaluate_key_condition(const PgraftKeyCondition *condition, ExprContext *context,
 							  const PgraftAccess *access)
 {
-	Evaluation	e = {condition, context, access != NULL && access->by_grants ? access : NULL, 0, 0};
+	Evaluation	e = {condition, context, access != NULL && access->by_grants ? access : NULL, 0, 0, false};
 	PgraftKvSpans set = {0};
 
 	if (condition->steps == NIL)
 		pgraft_spans_add(&set, pgraft_span_of_all());
 	else
-		evaluate(&e, &set);
+		(void) evaluate(&e, &set);
 	pgraft_spans_tidy(&set);
 	return set;
 }
 
-/* Adds the keys that pass the next step. */
-static void
+/*
+ * Adds the keys that pass the next step, and returns true if it passes whatever the key is.  Like the
+ * executor, it computes no value behind one that has decided an AND or an OR, because that may fail.
+ */
+static bool
 evaluate(Evaluation *e, PgraftKvSpans *set)
 {
 	Step		step = next_step(e);
 	bool		is_array = step == STEP_ANY;
+	bool		was_decided = e->is_decided;
+	bool		is_true = step == STEP_AND;
 	Oid			collation;
 	Datum		value;
 
@@ -359,8 +365,10 @@ evaluate(Evaluation *e, PgraftKvSpans *set)
 	if (step == STEP_OR)
 	{
 		for (int n = next_step(e); n > 0; n--)
-			evaluate(e, set);
-		return;
+			if (evaluate(e, set))
+				is_true = e->is_decided = true;
+		e->is_decided = was_decided;
+		return is_true;
 	}
 	if (step == STEP_AND)
 	{
@@ -370,26 +378,29 @@ evaluate(Evaluation *e, PgraftKvSpans *set)
 		{
 			PgraftKvSpans one = {0};
 
-			evaluate(e, n == 1 ? set : &one);
+			is_true &= evaluate(e, n == 1 ? set : &one);
 			pgraft_spans_tidy(&one);
 			all = i == 0 ? one : pgraft_spans_intersect(&all, &one);
+			e->is_decided |= all.n == 0;
 		}
 		for (int i = 0; i < all.n; i++)
 			pgraft_spans_add(set, all.spans[i]);
-		return;
+		e->is_decided = was_decided;
+		return is_true;
 	}
 	if (step == STEP_BOOLEAN)
 	{
-		if (next_value(e, &value) && DatumGetBool(value))
+		is_true = next_value(e, &value) && DatumGetBool(value);
+		if (is_true)
 			pgraft_spans_add(set, pgraft_span_of_all());
-		return;
+		return is_true;
 	}
 
 	if (is_array)
 		step = next_step(e);
 	collation = (Oid) next_step(e);
 	if (!next_value(e, &value))
-		return;
+		return false;
 	if (is_array)
 	{
 		ArrayIterator elements = array_create_iterator(DatumGetArrayTypeP(value), 0, NULL);
@@ -401,6 +412,7 @@ evaluate(Evaluation *e, PgraftKvSpans *set)
 	}
 	else
 		add_matches(e, set, step, collation, value, false);
+	return false;
 }
 
 static int
@@ -413,9 +425,11 @@ next_step(Evaluation *e)
 static bool
 next_value(Evaluation *e, Datum *value)
 {
-	bool		is_null;
+	ExprState  *expression = list_nth(e->condition->values, e->next_value++);
+	bool		is_null = true;
 
-	*value = ExecEvalExprSwitchContext(list_nth(e->condition->values, e->next_value++), e->context, &is_null);
+	if (!e->is_decided)
+		*value = ExecEvalExprSwitchContext(expression, e->context, &is_null);
 	return !is_null;
 }
 

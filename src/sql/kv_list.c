@@ -129,9 +129,8 @@ pgraft_read_range(const PgraftKvRange *range, PgraftKvReader *reader)
 {
 	(void) pgraft_kv_scan(range, reader);
 
-	/* the worker may have begun to load a snapshot meanwhile */
-	if (reader->applied_index == 0)
-		pgraft_prepare_read(false);
+	/* the worker may have begun to rebuild the store meanwhile */
+	pgraft_prepare_read(false);
 }
 
 PgraftKvReader

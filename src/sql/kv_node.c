@@ -103,6 +103,7 @@ static int64 rows_wanted(KeyScan *scan);
 static bool read_both_ends(KeyScan *scan, int64 wanted);
 static void read_piece(KeyScan *scan, int64 wanted);
 static void read_rows(KeyScan *scan, const PgraftKvSpans *keys, bool descending, int64 wanted);
+static void read_store(KeyScan *scan, const PgraftKvSpans *keys, bool descending);
 static void take_row(void *arg, const PgraftKvEntry *entry);
 static void forget_rows(void *arg);
 static void show_entry(KeyScan *scan, const PgraftKvEntry *entry);
@@ -436,13 +437,26 @@ read_piece(KeyScan *scan, int64 wanted)
 static void
 read_rows(KeyScan *scan, const PgraftKvSpans *keys, bool descending, int64 wanted)
 {
-	PgraftKvRange range = {.prefix = "", .limit = -1, .within = keys, .descending = descending};
-
 	scan->reader.entry = take_row;
 	scan->reader.restart = forget_rows;
 	scan->wanted = wanted;
 	scan->taken = 0;
 	scan->was_restarted = false;
+	read_store(scan, keys, descending);
+}
+
+/* Checks the user's access each time, because a cursor can read long after it was opened. */
+static void
+read_store(KeyScan *scan, const PgraftKvSpans *keys, bool descending)
+{
+	const PgraftAccess *access = pgraft_access_to_read(scan->call->fcinfo, false);
+	MemoryContext caller = MemoryContextSwitchTo(scan->pass_context);
+	PgraftPrefixes readable = pgraft_prefixes_copy(&access->readable);
+	PgraftKvRange range = {
+		.prefix = "", .limit = -1, .visible = &readable, .within = keys, .descending = descending
+	};
+
+	MemoryContextSwitchTo(caller);
 	pgraft_read_range(&range, &scan->reader);
 }
 
@@ -489,13 +503,9 @@ read_matches(KeyScan *scan)
 	Matches    *matches = &scan->matches;
 	MemoryContext caller = MemoryContextSwitchTo(scan->pass_context);
 	PgraftKvSpans keys = scan->keys;
-	PgraftKvRange range = {.prefix = "", .limit = -1, .within = &keys};
+	bool		has_more = !batch->is_last || batch->may_run_again || matches->batch != 0;
 
-	/*
-	 * a join within a subquery may run again, and then needs a second batch,
-	 * too
-	 */
-	matches->is_for_all = (!batch->is_last || matches->batch != 0 || pgraft_kv_is_large(batch->keys.n, 0)) &&
+	matches->is_for_all = (has_more || pgraft_kv_is_large(batch->keys.n, 0)) &&
 		!pgraft_kv_spans_are_large(&keys);
 	if (!matches->is_for_all)
 		keys = pgraft_spans_intersect(&keys, &batch->keys);
@@ -504,7 +514,7 @@ read_matches(KeyScan *scan)
 	forget_matches(scan);
 	scan->reader.entry = take_match;
 	scan->reader.restart = forget_matches;
-	pgraft_read_range(&range, &scan->reader);
+	read_store(scan, &keys, false);
 }
 
 static void

@@ -56,6 +56,7 @@ typedef struct PgraftBatch
 {
 	uint64		number;			/* of batches so far */
 	bool		is_last;
+	bool		may_run_again;	/* with other rows, as in a recursive query */
 	PgraftKvSpans keys;			/* that its rows can match */
 	const PgraftKvSpans *current;	/* the same for the present row */
 } PgraftBatch;

@@ -35,7 +35,7 @@
 static bool load_share(PgraftNode *node, PgraftError *error);
 static bool refuse_snapshot(PgraftError *error);
 static void close_snapshot(PgraftNode *node);
-static void end_if_rebuilt(PgraftNode *node, const struct raft_status *status);
+static void end_if_rebuilt(PgraftNode *node);
 
 static raft_index snapshot_index;
 static size_t next_block;
@@ -65,8 +65,6 @@ pgraft_rebuild_begin(PgraftNode *node, PgraftError *error)
 bool
 pgraft_rebuild_step(PgraftNode *node, PgraftError *error)
 {
-	struct raft_status status;
-
 	if (node->raft == NULL || node->installing)
 		return true;
 	if (node->loading != NULL && !load_share(node, error))
@@ -74,11 +72,8 @@ pgraft_rebuild_step(PgraftNode *node, PgraftError *error)
 	has_had_share = node->loading != NULL;
 	raft_hold_apply(node->raft, has_had_share);
 	cost_before_turn = pgraft_state_cost().applied;
-	if (node->rebuilding && node->loading == NULL)
-	{
-		raft_status(node->raft, &status);
-		end_if_rebuilt(node, &status);
-	}
+	if (node->loading == NULL)
+		end_if_rebuilt(node);
 	return true;
 }
 
@@ -127,17 +122,23 @@ pgraft_rebuild_applied(PgraftNode *node)
 	struct raft_status status;
 
 	raft_status(node->raft, &status);
-	end_if_rebuilt(node, &status);
+	end_if_rebuilt(node);
 	has_had_share = status.applied_index < status.commit_index &&
 		(node->rebuilding || status.state != RAFT_LEADER) &&
 		pgraft_state_cost().applied - cost_before_turn >= SHARE_COST;
 	raft_hold_apply(node->raft, has_had_share);
 }
 
+/* Asks the state, because the engine counts a leader's snapshot as applied before it is loaded. */
 static void
-end_if_rebuilt(PgraftNode *node, const struct raft_status *status)
+end_if_rebuilt(PgraftNode *node)
 {
-	if (!node->rebuilding || status->applied_index < rebuilt_at)
+	PgraftKvStats stats;
+
+	if (!node->rebuilding)
+		return;
+	pgraft_kv_get_stats(&stats);
+	if (stats.applied_index < rebuilt_at)
 		return;
 	node->rebuilding = false;
 	if (node->is_starting)

@@ -63,6 +63,7 @@ my @wide = (
 	'SELECT count(*) FROM (SELECT FROM kv WHERE random() < 2 LIMIT 700) s',
 	'SELECT id, (SELECT key FROM kv WHERE value = id::text ORDER BY key LIMIT 1) FROM t ORDER BY id',
 	'SELECT id, (SELECT count(*) FROM t u JOIN kv ON key = u.name WHERE u.id < t.id) FROM t ORDER BY id',
+	q{SELECT count(*) FROM t JOIN kv ON id = 1 OR key = 'k/000' || 5 / (id - 1)},
 	'SELECT count(*), count(id), count(key) FROM t FULL JOIN kv ON key = name',
 	q{SELECT count(*) FROM t LEFT JOIN kv ON value = '1' WHERE key = name OR key IS NULL},
 	q{SELECT count(*), max(key) FROM t JOIN kv ON key > name WHERE id < 3},
@@ -178,6 +179,12 @@ sub grants
 			SELECT key FROM pgraft_kv WHERE key < 'k/0501' AND shout(key) ORDER BY key DESC LIMIT 2;
 			SELECT DISTINCT key FROM t JOIN pgraft_kv ON key = name AND shout(key)}),
 		"k/0001|k/0599\nk/0500\nk/0009\nk/0003", 'neither a query nor its functions see keys without a grant');
+	unlike(
+		$node->safe_psql('utf8', q{BEGIN; SET ROLE app; SET enable_hashjoin = off; SET enable_mergejoin = off;
+			DECLARE c CURSOR FOR SELECT (SELECT max(value) FROM t JOIN pgraft_kv ON key = 'k/050' || id WHERE id = n) FROM (VALUES (1), (2)) v (n);
+			FETCH c; RESET ROLE; SELECT FROM pgraft_kv_revoke('k/05', 'app'), pgraft_kv_put('k/0502', 'secret');
+			SET ROLE app; FETCH c}),
+		qr/secret/, 'a cursor does not see what was written after its grant was revoked');
 	return;
 }
 
@@ -194,5 +201,10 @@ sub one_revision
 			SELECT count(DISTINCT value), count(b) FROM
 				(SELECT value, bump() b FROM pgraft_kv WHERE key IN ('A', 'zz') OR value = 'x' ORDER BY key LIMIT 2) s}),
 		"1|3\n1|2", "$what: a join and a limit see one revision");
+	is( $node->safe_psql('utf8', q{SET enable_hashjoin = off; SET enable_mergejoin = off;
+			WITH RECURSIVE r (n, name, value, b) AS (SELECT 0, 'A', NULL::text, true UNION ALL
+				SELECT n + 1, 'zz', k.value, bump() FROM r JOIN pgraft_kv k ON key = name WHERE n < 2)
+			SELECT count(DISTINCT value), count(b) FROM r}),
+		'1|3', "$what: a recursive query sees one revision") if $what =~ /small/;
 	return;
 }
