@@ -197,9 +197,10 @@ sub memory_for
 	my $rules = join '', (map { "hostssl app$_ app$_ 10.1.0.0/16 scram-sha-256 @{[ MARK ]}\nhostssl app$_ app$_ 127.0.0.1/32 scram-sha-256\n"
 		  . "host all app$_ all reject\n" } 1 .. $applications), map { "host all all 10.2.$_.0/24 reject\n" } 1 .. $applications / 40;
 	my $memory = 'SELECT sum(total_bytes) FROM pg_backend_memory_contexts';
+	my $call = $function eq 'pgraft_check_hba' ? "$function('$rules')" : "(SELECT count(*) FROM $function('$rules'))";
 
-	# a subquery with a parameter runs after the call
-	return $cluster->query(1, "SELECT ($memory WHERE calls IS NOT NULL) FROM (SELECT count(*) FROM $function('$rules')) c (calls)");
+	# the subquery runs after the call, and before the memory of that expression is freed
+	return $cluster->query(1, "SELECT CASE WHEN $call IS NOT NULL THEN ($memory) END");
 }
 
 sub unknown_addresses
