@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * sleepers.h
- *	  The waits of answers that PostgreSQL's synchronous wait does not cover; see src/hooks/sleepers.c.
+ *	  The waits of answers that PostgreSQL's synchronous wait does not cover; see src/shared/sleepers.c.
  *
  * Copyright (c) 2026, pgraft contributors
  *

@@ -12,7 +12,7 @@
  * Copyright (c) 2026, pgraft contributors
  *
  * IDENTIFICATION
- *	  src/hooks/sleepers.c
+ *	  src/shared/sleepers.c
  *
  *-------------------------------------------------------------------------
  */
@@ -25,7 +25,7 @@
 #include "storage/shmem.h"
 #include "utils/wait_event.h"
 
-#include "pgraft/hooks.h"
+#include "pgraft/ha.h"
 #include "pgraft/processes.h"
 #include "pgraft/sleepers.h"
 
