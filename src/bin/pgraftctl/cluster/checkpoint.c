@@ -31,12 +31,16 @@
 
 #define IS_BEHIND "SELECT 1 WHERE pg_catalog.pg_last_wal_replay_lsn() < $1::pg_catalog.pg_lsn"
 
+#define INCOMPLETE "the checkpoint is not complete after %d s, continuing without it"
+
 typedef struct Job
 {
 	const char *directory;
 	CtlWait		limit;
+	bool		is_withdrawn;	/* proxies already avoid this member */
 } Job;
 
+static void run_job(Job job, int seconds);
 static int	write_checkpoint(void *argument);
 static char *checkpoint_primary(const char *data_directory, const CtlState *state, const CtlWait *limit);
 static void await_replay(PGconn *own, const char *lsn, const CtlWait *limit);
@@ -44,32 +48,52 @@ static void await_replay(PGconn *own, const char *lsn, const CtlWait *limit);
 void
 ctl_checkpoint_before_stop(const char *data_directory, int seconds)
 {
-	int			most = Min(seconds, CTL_CHECKPOINT_SECONDS);
-	Job			job = {data_directory, ctl_begin_wait(NULL, CTL_SECONDS(most), 0)};
-	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(most + CTL_ANSWER_SECONDS), 0);
+	run_job((Job) {.directory = data_directory}, Min(seconds, CTL_CHECKPOINT_SECONDS));
+}
+
+void
+ctl_checkpoint_for_task(const char *data_directory)
+{
+	run_job((Job) {.directory = data_directory, .is_withdrawn = true}, CTL_CHECKPOINT_SECONDS);
+}
+
+/* The child's own limit is later, so that only this process reports a timeout. */
+static void
+run_job(Job job, int seconds)
+{
+	CtlWait		wait = ctl_begin_wait(NULL, CTL_SECONDS(seconds), 0);
 	CtlChild	child = {0};
 
-	if (!ctl_is_ready(data_directory))
+	if (seconds == 0 || !ctl_is_ready(job.directory))
 		return;
+	job.limit = ctl_begin_wait(NULL, CTL_SECONDS(seconds + CTL_ANSWER_SECONDS), 0);
 	ctl_spawn_function(&child, write_checkpoint, &job);
 	while (!ctl_wait_is_over(&wait))
 		if (ctl_await_child(&child, CTL_SLICE_MS))
 			return;
 	(void) ctl_end_child(&child, SIGKILL);
+	if (!ctl_end_requested)
+		pg_log_warning(INCOMPLETE, seconds);
 }
 
-/* The argument is a Job.  The login for the primary is in the configuration. */
+/*
+ * The argument is a Job.  The login for the primary is in the configuration.  A member beside a rival
+ * cluster must stop at once, and so must a primary that keeps its successor from serving the proxies.
+ */
 static int
 write_checkpoint(void *argument)
 {
-	const char *data_directory = ((const Job *) argument)->directory;
-	CtlWait		limit = ((const Job *) argument)->limit;
+	const Job  *job = argument;
+	const char *data_directory = job->directory;
+	CtlWait		limit = job->limit;
 	PGconn	   *own = ctl_connect_to_own(data_directory);
 	CtlState	state;
+	bool		is_member = PQstatus(own) == CONNECTION_OK && ctl_query_state(own, CTL_PROBE_SECONDS, &state);
+	bool		is_urgent = is_member &&
+		(state.foreign_cluster || (job->is_withdrawn && state.writes && ctl_count_items(state.ids) > 1));
 	char	   *lsn;
 
-	if (ctl_checkpoint(own, ctl_seconds_left(&limit)) &&
-		ctl_query_state(own, CTL_PROBE_SECONDS, &state) && state.follows &&
+	if (!is_urgent && ctl_checkpoint(own, ctl_seconds_left(&limit)) && is_member && state.follows &&
 		ctl_value(ctl_try_query(own, NEEDS_NEW_CHECKPOINT, 0, NULL, CTL_PROBE_SECONDS)) != NULL &&
 		ctl_why_unreadable(data_directory) == NULL &&
 		(lsn = checkpoint_primary(data_directory, &state, &limit)) != NULL)
@@ -90,7 +114,7 @@ ctl_checkpoint(PGconn *connection, int seconds)
 		return false;
 	result = ctl_try_query(connection, "CHECKPOINT", 0, NULL, seconds);
 	if (result == NULL && PQstatus(connection) == CONNECTION_OK && !ctl_end_requested)
-		pg_log_warning("the checkpoint is not complete after %d s, continuing without it", seconds);
+		pg_log_warning(INCOMPLETE, seconds);
 	return ctl_succeeded(result);
 }
 

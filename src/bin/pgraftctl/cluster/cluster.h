@@ -388,11 +388,11 @@ extern bool ctl_require_role(const char *data_directory, CtlOwn *own);
 /* A stop is put off by at most so much for a checkpoint. */
 #define CTL_CHECKPOINT_SECONDS 30
 
-/*
- * Lets the server of a data directory write a checkpoint, if it accepts connections.  Waits for at most
- * `seconds` or that limit.
- */
+/* Lets a server that accepts connections write a checkpoint.  Waits for at most `seconds` or that limit. */
 extern void ctl_checkpoint_before_stop(const char *data_directory, int seconds);
+
+/* Does the same for a member that has accepted a restart, unless it is a primary with other members. */
+extern void ctl_checkpoint_for_task(const char *data_directory);
 
 /* Runs CHECKPOINT.  Returns false if that fails, or takes longer and leaves the connection silent. */
 extern bool ctl_checkpoint(PGconn *connection, int seconds);

@@ -57,6 +57,7 @@
 #include "pgraft/copy.h"
 
 #include "datadir/datadir.h"
+#include "util/spawn.h"
 
 #define HALF "pgsql_tmp.half"
 #define WHOLE "pgsql_tmp.whole"
@@ -78,6 +79,7 @@ static bool has_outdated_copy(const char *data_directory);
 static void discard_copy(const char *data_directory);
 static void set_tables_aside(const char *data_directory);
 static void remove_data(const char *data_directory, const char *log_directory);
+static int	remove_old_tables(void *data_directory);
 static void remove_tablespaces(const char *directory);
 static bool move_up(const char *data_directory, const char *copy, const char *log_directory);
 static bool move_part(const char *link, bool keep_link);
@@ -547,7 +549,8 @@ set_tables_aside(const char *data_directory)
 		char	   *location = ctl_read_link(psprintf("%s/%s", spaces, *name));
 
 		/* the link comes first, because only it says where to remove them */
-		if (location != NULL && symlink(location, psprintf("%s/%s", old, *name)) == 0)
+		if (location != NULL && symlink(location, psprintf("%s/%s", old, *name)) == 0 &&
+			fsync_fname(old, true) == 0 && fsync_fname(data_directory, true) == 0)
 			(void) rename(psprintf("%s/" TABLESPACE_VERSION_DIRECTORY, location), psprintf("%s/" OLD, location));
 	}
 	ctl_free_list(names);
@@ -563,6 +566,22 @@ ctl_remove_old_tables(const char *data_directory)
 		(void) ctl_remove_tree(psprintf("%s/%s/" OLD, old, *name));
 	ctl_free_list(names);
 	(void) ctl_remove_tree(old);
+}
+
+void
+ctl_begin_removing_old_tables(const char *data_directory)
+{
+	CtlChild	child = {0};
+
+	if (exists(data_directory, OLD))
+		ctl_spawn_function(&child, remove_old_tables, unconstify(char *, data_directory));
+}
+
+static int
+remove_old_tables(void *data_directory)
+{
+	ctl_remove_old_tables(data_directory);
+	return CTL_OK;
 }
 
 /* Their contents of this version; the directories belong to the administrator. */

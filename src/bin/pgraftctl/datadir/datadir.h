@@ -499,6 +499,9 @@ extern bool ctl_accept_copy(const char *data_directory, const char *consensus_di
 /* Removes the tables that such an exchange has set aside.  The server may run. */
 extern void ctl_remove_old_tables(const char *data_directory);
 
+/* Does that in a child, which the caller must collect by waitpid(-1). */
+extern void ctl_begin_removing_old_tables(const char *data_directory);
+
 /* Removes a copy that was not accepted, with its tablespaces.  plan may be NULL. */
 extern void ctl_discard_copy(const char *data_directory, const CtlPlan *plan);
 

@@ -49,9 +49,8 @@ ctl_perform_action(CtlPolicyHost *host)
 			host->summary = "the primary cannot be copied now";
 			return check_repair(host, seconds);
 		case PGRAFT_DO_CHECK_RESTART:
+			ctl_checkpoint_for_task(host->directory);
 			host->obstacle = ctl_why_no_restart(host->directory);
-			if (host->obstacle == NULL)
-				ctl_checkpoint_before_stop(host->directory, CTL_CHECKPOINT_SECONDS);
 			return ctl_result_of(host->obstacle == NULL);
 		case PGRAFT_DO_CHECK_LEASE:
 			return ctl_result_of(has_lease(&host->source));

@@ -103,6 +103,7 @@ try_copy(const CtlCopyOptions *options, const char *node_id, CtlSource *source, 
 	char	   *parent;
 	uint64		kept;
 
+	ctl_remove_old_tables(data_directory);
 	if (!ctl_plan_copy(data_directory, source->conninfo, node_id, &plan, &remove_old))
 		return CTL_TRANSFER_FAILED;
 	remove_old = remove_old || (source->lacks_room && plan.fits_without_old);

@@ -53,7 +53,7 @@ ctl_start_supervised(CtlSupervisor *supervisor)
 		ctl_report_restored(directory);
 	pg_log_info("starting the server in \"%s\"", directory);
 	server->pid = ctl_spawn_member(directory);
-	ctl_remove_old_tables(directory);
+	ctl_begin_removing_old_tables(directory);
 	return server->pid != 0;
 }
 

@@ -213,6 +213,7 @@ run_stop(CtlOptions *options)
 			return CTL_FAILED;
 		}
 	}
+	supervisor = ctl_supervisor_pid(directory);
 	if (supervisor == 0)
 		return stop_unmanaged(options);
 	if (kill(supervisor, SIGTERM) != 0 && errno != ESRCH)
