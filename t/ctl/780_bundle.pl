@@ -47,6 +47,7 @@ settings.pgraft.election_timeout = 30s
 settings.wal_level = minimal                          # bad
 settings.statement_timeout = 30                       # bad
 settings.max_replication_slots = 20
+settings.min_wal_size = 20MB
 settings.log_line_prefix = '%m '' $$ \\'
 settings.shared_preload_libraries = 'pgraft, library_of_members'
 settings.library_of_members.size = 1

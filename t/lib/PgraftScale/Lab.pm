@@ -55,7 +55,6 @@ autovacuum = off
 max_connections = 400
 max_replication_slots = 150
 max_wal_size = 4GB
-min_wal_size = 80MB
 wal_level = logical
 pgraft.max_store_size = 512MB
 pgraft.http_listen_addresses = '127.0.0.1'

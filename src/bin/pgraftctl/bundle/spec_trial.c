@@ -157,7 +157,10 @@ run_trial(void *argument)
 	directory = ctl_temporary_template("check");
 	if (mkdtemp(directory) == NULL || chdir(directory) != 0)
 		pg_fatal("could not create directory \"%s\": %m", directory);
-	succeeded = ctl_run_quietly(CTL_WORDS(trial->initdb, "--no-sync", "--no-locale", "-U", "postgres", "-D", "data"), CTL_STEP) == 0 &&
+
+	/* with the segments of a new cluster, on which valid WAL sizes depend */
+	succeeded = ctl_run_quietly(CTL_WORDS(trial->initdb, "--no-sync", "--no-locale", "--wal-segsize=4",
+										  "-U", "postgres", "-D", "data"), CTL_STEP) == 0 &&
 		(trial->settings->len == 0 ||
 		 print_mistakes(trial, "--shared_preload_libraries=pgraft", psprintf(settings_script, trial->settings->data), settings_query)) &&
 		(trial->rules->len == 0 ||
