@@ -850,6 +850,9 @@ extern const PgraftHaDocument *pgraft_ha_state_document(void);
 /* Publishes whether the worker has applied everything that was committed when it started. */
 extern void pgraft_ha_state_set_loaded(bool is_loaded);
 
+/* Keeps the outdated documents of a replay from other processes, and publishes the last one at its end. */
+extern void pgraft_ha_state_set_replaying(bool replays);
+
 /* Closes the seal and the fence if they are open for an older epoch than the document's. */
 extern void pgraft_ha_state_obey(void);
 

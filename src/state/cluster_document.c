@@ -43,6 +43,7 @@ static PgraftHaDocument document;
 static unsigned char encoded[PGRAFT_HA_DOCUMENT_MAX];
 static uint64 digest = 0;		/* 0 = the empty document */
 static bool loaded = false;
+static bool is_replaying = false;
 
 /* the newest epoch, or switchover in it, and when this server learned of it */
 static uint64 begun_epoch = 0;
@@ -73,6 +74,15 @@ pgraft_ha_state_set_loaded(bool is_loaded)
 	if (loaded == is_loaded)
 		return;
 	loaded = is_loaded;
+	publish();
+}
+
+void
+pgraft_ha_state_set_replaying(bool replays)
+{
+	if (is_replaying == replays)
+		return;
+	is_replaying = replays;
 	publish();
 }
 
@@ -159,7 +169,7 @@ publish(void)
 		digest = 0;
 	else
 		digest = pgraft_digest_bytes(1, encoded, pgraft_ha_document_encode(&document, encoded));
-	if (pgraft_ha_shared == NULL)
+	if (pgraft_ha_shared == NULL || (is_replaying && !pgraft_ha_shared->document_loaded))
 		return;
 	pgraft_ha_publish_document(&document, loaded);
 	pgraft_ha_wake_executor();

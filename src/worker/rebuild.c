@@ -51,6 +51,7 @@ pgraft_rebuild_begin(PgraftNode *node, PgraftError *error)
 	raft_status(node->raft, &status);
 	close_snapshot(node);
 	pgraft_state_reset();
+	pgraft_ha_state_set_replaying(true);
 	node->rebuilding = true;
 	node->snapshot_cost = pgraft_state_cost();
 	rebuilt_at = status.commit_index;
@@ -141,6 +142,7 @@ end_if_rebuilt(PgraftNode *node)
 	if (stats.applied_index < rebuilt_at)
 		return;
 	node->rebuilding = false;
+	pgraft_ha_state_set_replaying(false);
 	if (node->is_starting)
 		node->status.began = pgraft_monotonic_ms();
 	node->is_starting = false;
@@ -164,6 +166,7 @@ pgraft_rebuild_cancel(PgraftNode *node)
 {
 	close_snapshot(node);
 	node->rebuilding = node->is_starting = has_had_share = false;
+	pgraft_ha_state_set_replaying(false);
 }
 
 static void
