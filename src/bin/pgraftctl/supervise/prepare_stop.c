@@ -36,12 +36,16 @@
 	"SELECT pgraft_lock(" LOCK_PREFIX " || current_setting('pgraft.node_id'), 'prepare-stop'," \
 	" greatest('15s', 3 * current_setting('pgraft.election_timeout')::interval))"
 
-/* Has the columns below, and one row.  $1 says whether this member has requested a switchover. */
+/*
+ * Has the columns below, and one row.  $1 says whether this member has requested a switchover.  That restarts
+ * the server, whose store cannot be read until it is loaded.
+ */
 #define FACTS \
 	"WITH others AS (SELECT m.role <> 'learner' AS votes," \
 	" h.node_id IS NOT NULL AND " CTL_WHY_NO_SUCCESSOR " IS NULL AS may_take_over," \
 	" coalesce(h.state, m.health, '') NOT IN ('unreachable', 'unknown') AS answers," \
-	" EXISTS (SELECT FROM pgraft_leases l WHERE " LOCK_PREFIX " || m.node_id = ANY (l.keys)) AS departs" \
+	" CASE WHEN (SELECT loaded FROM pg_stat_pgraft_ha) THEN" \
+	" EXISTS (SELECT FROM pgraft_leases l WHERE " LOCK_PREFIX " || m.node_id = ANY (l.keys)) END AS departs" \
 	" FROM pg_stat_pgraft_members m LEFT JOIN pg_stat_pgraft_ha_members h USING (node_id) WHERE NOT m.is_self)" \
 	" SELECT a.loaded AND pgraft_majority() = 'present' AND " CTL_STATE_NUMBERS("switchover_to") " IS NOT NULL" \
 	" OR a.primary_id IS DISTINCT FROM a.node_id AND (a.own_role = 'demoting' OR $1::boolean AND NOT pg_is_in_recovery())" \
