@@ -25,6 +25,7 @@ my @readers = ('-n', '-c', CLIENTS, '-f', $script, $cluster->node($follower)->co
 append($script, "$get\n");
 share_barriers();
 see_earlier_writes();
+fail_while_the_worker_hangs();
 fail_without_majority();
 done_testing();
 
@@ -60,6 +61,22 @@ sub see_earlier_writes
 	waitpid($load, 0);
 	is("@stale", '', 'each read sees the write that was acknowledged before it');
 	$_->end for $writer, $reader;
+	return;
+}
+
+# The group's barrier never begins, and that of the previous group must not count for it.
+sub fail_while_the_worker_hangs
+{
+	my @sessions = map { $cluster->session($follower) } 1 .. 8;
+
+	$cluster->query($follower, $get);
+	$cluster->suspend($follower, $cluster->worker_pid($follower));
+	$_->say("SET pgraft.request_timeout = 300; $get") for @sessions;
+	$_->heard(qr/^(?:got|ERROR).*\n/m, 30) for @sessions;
+	is(scalar(grep { $_->{out} =~ /^ERROR:  57P03/m } @sessions), 8, 'while the worker hangs, each of the concurrent reads fails');
+	$cluster->thaw($follower);
+	is($cluster->query($follower, $get), 'got|' . WRITES, 'a read succeeds once the worker continues');
+	$_->end for @sessions;
 	return;
 }
 
