@@ -389,14 +389,19 @@ promote(RoleStep *step)
 /*
  * Proposes DEMOTED, with the end of the WAL, because the document's primary is in recovery again.
  * Declines the role instead if the server has lost WAL.
+ *
+ * A PROMOTED from before a crash can be applied while the server repeats its promotion.  As in report(), it
+ * then names the end that it had before, without a search.
  */
 static void
 report_demotion(RoleStep *step)
 {
+	bool		searches = !is_promoting(step);
+
 	pgraft_role_show(step, PGRAFT_HA_ROLE_SEALED, "looking for the end of the local WAL");
-	if (seals(step, false))
+	if (searches && seals(step, false))
 		return;
-	if (is_searching(step))
+	if (searches && is_searching(step))
 		pgraft_role_act(step, PGRAFT_ROLE_WAIT, PGRAFT_SOON_MS);
 	else if (!end_counts(step) || step->in->has_old_wal)
 		decline_role(step, PGRAFT_HA_CAUSE_RESTARTED);

@@ -220,6 +220,41 @@ early_promotion_is_shared_up_to_its_fork(void)
 	is_u64(shared_after_force(2, 100, 480), 480, "a member that was not promoted shares all its WAL");
 }
 
+/*
+ * Member 2 is chosen at position 500, proposes PROMOTED and crashes.  That command is applied while it is in
+ * recovery again.  Returns its first action.
+ */
+static PgraftRoleAction
+action_after_late_record(bool promotes_again)
+{
+	PgraftRolePolicy policy = {0};
+	PgraftRoleInput input = {.id = 2, .document = &document, .loaded = true, .in_recovery = true};
+	PgraftRoleAction action;
+
+	begin_failover();
+	(void) report(2, 1, 500);
+	(void) report(3, 1, 450);
+	(void) promoted(2, 3, 500, 22);
+	input.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;
+	input.wal = (PgraftHaWalEnd) {2, promotes_again ? 23 : 22, 3, 550};
+	input.standby.end_is_known = true;
+	input.now = 1000;
+	input.standby.promotion_moved_at = promotes_again ? input.now : 0;
+	pgraft_role_step(&policy, &input, &action);
+	return action;
+}
+
+static void
+late_record_of_a_promotion_needs_no_search(void)
+{
+	PgraftRoleAction action = action_after_late_record(true);
+
+	ok(action.kind == PGRAFT_ROLE_REPORT && action.command.kind == PGRAFT_HA_DEMOTED &&
+	   action.command.as.demoted.wal.lsn == 550,
+	   "a primary that repeats its promotion reports the end that it had before");
+	ok(action_after_late_record(false).kind == PGRAFT_ROLE_SEAL, "any other one searches for its end");
+}
+
 /* ----------------------------------------------------------------
  * A full history
  * ----------------------------------------------------------------
@@ -317,6 +352,7 @@ main(void)
 	members_are_cloned_after_the_choice_of_an_own_timeline();
 	member_that_was_promoted_by_hand_is_not_heard();
 	early_promotion_is_shared_up_to_its_fork();
+	late_record_of_a_promotion_needs_no_search();
 	full_history_forgets_epochs_without_promotion();
 	old_cluster_survives_unheard_promotions();
 	timelines_of_history_and_archive_are_taken();
