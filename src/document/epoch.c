@@ -131,6 +131,10 @@ pgraft_ha_assign(PgraftHaDocument *document, const PgraftChoice *choice)
 	entry->new_primary = member->id;
 	entry->base_epoch = member->wal_epoch;
 	entry->base_lsn = member->lsn;
+
+	/* later promotions skip the restored timeline, even if this one fails */
+	if (entry->kind == PGRAFT_EPOCH_RESTORE && document->format_version >= PGRAFT_SINCE_RESTORE_ORDERS)
+		entry->timeline = member->timeline;
 	pgraft_ha_record_choice(document, choice);
 }
 

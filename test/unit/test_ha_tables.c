@@ -45,6 +45,7 @@
  *	lagged			whom ACCEPT_LAG would choose
  *	spare IDS		how many of these members can be lost
  *	part ID			whether that member may lead by itself, and whether commits may wait for it
+ *	taken			the last timeline that the history rules out for a promotion
  *	epoch N			what the history says of an epoch
  *
  * Copyright (c) 2026, pgraft contributors
@@ -460,6 +461,9 @@ ask(const char *text, char *answer)
 		snprintf(answer, HA_TEXT_SIZE, "%d", pgraft_ha_spare_members(&document, set.members, set.n));
 	else if (strncmp(text, "part ", 5) == 0)
 		answer_part((uint32) atoi(argument), answer);
+	else if (strcmp(text, "taken") == 0)
+		snprintf(answer, HA_TEXT_SIZE, "%u",
+				 pgraft_ha_taken_timeline(&document) + pgraft_ha_unrecorded_timelines(&document));
 	else if (strncmp(text, "epoch ", 6) == 0)
 	{
 		entry = pgraft_ha_find_epoch(&document, (uint64) atoi(argument));
