@@ -470,11 +470,19 @@ leave_skipped_timeline(void)
 		pgraft_ha_restart_recovery("it knows a timeline that the primary has skipped");
 }
 
-/* Lets recovery read the archive if the primary lacks WAL. */
+/*
+ * Lets recovery read the archive if the primary lacks WAL.  Recovery returns to the primary only at the
+ * end of the archive, which a delayed standby never reaches.  So the archive is closed once a restored
+ * backup has caught up.
+ */
 static void
 open_archive_if_refused(void)
 {
-	if (pgraft_ha_count_refusals(here->document.epoch) > 0)
+	if (pgraft_ha_count_refusals(here->document.epoch) == 0)
+		return;
+	if (pgraft_ha_backup_has_left(pg_atomic_read_u64(&pgraft_ha_shared->removed_segment)))
+		(void) pgraft_ha_close_archive();
+	else
 		pgraft_ha_open_archive();
 }
 

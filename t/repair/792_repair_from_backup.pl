@@ -1,7 +1,7 @@
 # Copyright (c) 2026, pgraft contributors
 
 # "run", "rejoin" and "reinit" restore a backup with --with.  Such a member is not counted in a failover until it
-# has the commits that it had confirmed.
+# has the commits that it had confirmed.  A delayed one leaves the archive, although it never reaches its end.
 
 use strict;
 use warnings FATAL => 'all';
@@ -33,6 +33,7 @@ unlike($cluster->said(3), qr/Cloning/, 'the primary was not copied');
 refused([ 'reinit', '-D', $data{1}, 3, '--yes', '--with', 'true' ], 2, qr/only on the machine of that member/, 'a command for another member');
 refused([ 'run', '-D', $data{2}, '--delta' ], 2, qr/--delta needs --with/, '--delta alone');
 refused([ 'run', '-D', $data{2}, '--max-rate', $_ ], 2, qr/invalid transfer rate/, "the rate $_") for '31', '1G', '1025M';
+delayed_member();
 
 # Only members 1 and 2 have the next commit, and member 2 then loses it.
 $cluster->wait_stable(primary => 1);
@@ -57,3 +58,28 @@ $cluster->kill_all($primary);
 has_sum($cluster->wait_primary(not => $primary), 3, 'both restored members count in the next failover');
 $cluster->stop_run(3, 'TERM');
 done_testing();
+
+# Repairs member 3 with a delay, from a backup whose WAL only the archive has, while the archive keeps growing.
+sub delayed_member
+{
+	my $next = $cluster->query(1, "SELECT pg_walfile_name(pg_current_wal_lsn())");
+	my $commit = "SELECT pg_logical_emit_message(true, 'fill', 'x')";
+
+	$cluster->wait_until('the primary has removed WAL that the backup needs', sub {
+		$cluster->query(1, $_) for "$commit, pg_switch_wal()", 'CHECKPOINT';
+		return !-e "$data{1}/pg_wal/$next";
+	});
+	$cluster->wait_stable(primary => 1);
+	$cluster->query(1, $_) for 'ALTER SYSTEM SET archive_timeout = 1', 'SELECT pg_reload_conf()';
+	$cluster->query(3, "ALTER SYSTEM SET recovery_min_apply_delay = '3s'");
+	$cluster->query(1, 'SELECT pgraft_reinit_node(3)');
+	$cluster->wait_ok('a delayed member streams after its repair from a backup', sub {
+		$cluster->query(1, $commit);
+		return $cluster->said(3) =~ /has old files.*has old files/s &&
+		  $cluster->ask(3, "SELECT count(*) FROM pg_stat_wal_receiver WHERE latest_end_lsn IS NOT NULL");
+	});
+	unlike($cluster->said(3), qr/Cloning/, 'it needed no clone');
+	$cluster->query(1, $_) for 'ALTER SYSTEM RESET archive_timeout', 'SELECT pg_reload_conf()';
+	$cluster->query(3, $_) for 'ALTER SYSTEM RESET recovery_min_apply_delay', 'SELECT pg_reload_conf()';
+	return;
+}
