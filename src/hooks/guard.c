@@ -57,8 +57,9 @@
 #include "pgraft/compat.h"
 #include "pgraft/hooks.h"
 #include "pgraft/setting_entries.h"
+#include "pgraft/shmem.h"
+#include "pgraft/sleepers.h"
 
-#define PREPARE_POLL_US 500		/* between two polls of the confirmed position */
 #define PREPARE_WAIT_MS 10000	/* for a position somewhat beyond the PREPARE
 								 * record */
 #define ERROR_RESPONSE 'E'
@@ -384,17 +385,17 @@ wait_mode(bool commit)
 static bool
 wait_for_quorum(XLogRecPtr lsn, int mode)
 {
-	int			waits = PREPARE_WAIT_MS * 1000 / PREPARE_POLL_US;
+	raft_time	deadline = pgraft_monotonic_ms() + PREPARE_WAIT_MS;
+	bool		goes_on = true;
 
-	if (pgraft_ha_standbys_have(lsn, mode))
-		return true;
-	while (!ProcDiePending && !QueryCancelPending && waits-- > 0)
+	while (goes_on && !pgraft_ha_standbys_have(lsn, mode))
 	{
-		if (pgraft_ha_standbys_have(lsn, mode))
-			return true;
-		pg_usleep(PREPARE_POLL_US);
+		raft_time	now = pgraft_monotonic_ms();
+
+		goes_on = now < deadline && pgraft_sleep(PGRAFT_AWAITS_STANDBYS + mode, (long) (deadline - now));
 	}
-	return false;
+	pgraft_end_sleep();
+	return goes_on;
 }
 
 /*
