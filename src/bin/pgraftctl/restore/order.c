@@ -31,7 +31,6 @@
 
 static bool take_lock(void);
 static void handle_hangups(void (*handler) (int));
-static void request_end(int signal_number);
 static void withdraw_at_exit(void);
 static void disarm_request(void);
 static PgraftOrderState try_cancel(void);
@@ -95,7 +94,7 @@ ctl_begin_order(const CtlOptions *options, const CtlIdentity *identity, uint32 t
 						ctl_note(), 0600))
 		return false;
 	ctl_end_on_signals();
-	handle_hangups(request_end);
+	handle_hangups(ctl_request_end);
 	(void) atexit(withdraw_at_exit);
 	return ctl_renew_request(PGRAFT_RESTORE_PENDING, timeline, 0);
 }
@@ -109,13 +108,6 @@ handle_hangups(void (*handler) (int))
 	for (size_t i = 0; i < lengthof(signals); i++)
 		if (signal(signals[i], handler) == SIG_IGN)
 			(void) signal(signals[i], SIG_IGN);
-}
-
-static void
-request_end(int signal_number)
-{
-	(void) signal_number;
-	ctl_end_requested = true;
 }
 
 /* The server takes the lock for a moment, to test it. */

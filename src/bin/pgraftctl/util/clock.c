@@ -17,20 +17,19 @@
 
 volatile sig_atomic_t ctl_end_requested = 0;
 
-static void request_end(int signal_number);
 static int64 microseconds(clockid_t clock);
 
 void
 ctl_end_on_signals(void)
 {
-	struct sigaction action = {.sa_handler = request_end, .sa_flags = SA_RESETHAND};
+	struct sigaction action = {.sa_handler = ctl_request_end, .sa_flags = SA_RESETHAND};
 
 	(void) sigaction(SIGINT, &action, NULL);
 	(void) sigaction(SIGTERM, &action, NULL);
 }
 
-static void
-request_end(int signal_number)
+void
+ctl_request_end(int signal_number)
 {
 	(void) signal_number;
 	ctl_end_requested = 1;

@@ -17,6 +17,9 @@
 /* A signal handler sets this.  Each wait and each retry loop then ends. */
 extern volatile sig_atomic_t ctl_end_requested;
 
+/* A signal handler that sets that. */
+extern void ctl_request_end(int signal_number);
+
 /* Lets the first SIGINT or SIGTERM set that.  The same signal again ends the program. */
 extern void ctl_end_on_signals(void);
 
