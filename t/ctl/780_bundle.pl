@@ -132,7 +132,7 @@ command_like([qw(openssl x509 -noout -checkip 10.88.0.101 -in secrets/proxies/fr
 is(join(' ', grep { $first{$_} && !/bundle|manifest/ } split(' ', changed())), 'proxies/front.crt', 'no other secret changes');
 ok(index(slurp_file('secrets/db6.bundle'), slurp_file('secrets/application.crm.password')) >= 0, 'the bundles have the new password');
 put('shop.conf', $two_sites . "applications.shob.database = shop\n");
-command_checks_all(\@bundle, 0, [], [qr/"shob" has no networks/], 'an open application in a restricted database gets a warning');
+command_fails_like(\@bundle, qr/line \d+: application "shob" has no networks/, 'a named application must say from where it connects');
 put('shop.conf', $two_sites . "members.db2.settings.pgraft.failover_priorty = 1\n");
 command_fails_like(\@bundle, qr/Did you mean "pgraft.failover_priority"/, "a typo in a member's setting is named");
 put('shop.conf', $two_sites =~ s/db2, db3/db2/r =~ s/'db5, db6'/'db3, db5, db6'/r);

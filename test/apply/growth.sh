@@ -10,7 +10,7 @@ grow_applications() {
 	local reader='export PGPASSWORD=$(cat secrets/application.reports.password) PGUSER=Read\"er PGDATABASE=shop'
 
 	on 4 "$client; psql -c 'CREATE SCHEMA \"a b\"; CREATE TABLE \"a b\".secret (); CREATE SEQUENCE s'"
-	add_lines "applications.reports.{database=shop,read_only=on,role=shop}"  2>&1 | grep 'belongs to the application'
+	add_lines "applications.reports.{database=shop,read_only=on,role=shop,networks=10.77.0.0/24}"  2>&1 | grep 'belongs to the application'
 	bundle "sed -i \"s/^applications.reports.role.*/applications.reports.role = 'Read\\\"er'/\" shop.conf"
 	apply 2 --check
 	said 2 '^would change +privileges of role Read"er'

@@ -137,7 +137,7 @@ sites() {
 	bare_machines '/^application/d'
 	for n in 5 6; do wipe $n; done
 	describe_sites
-	bundle "printf 'applications.%s\n' shop.networks=10.1.0.0/16 crm.networks=10.2.0.0/16 reports.{database=shop,read_only=on} >>shop.conf"
+	bundle "printf 'applications.%s\n' shop.networks=10.1.0.0/16 crm.networks=10.2.0.0/16 reports.{database=shop,read_only=on,networks=10.1.0.0/16} >>shop.conf"
 	apply_all --create
 	shop=$(login_of shop) crm=$(login_of crm) reports=$(login_of reports)
 	await_site east 3

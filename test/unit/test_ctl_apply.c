@@ -391,14 +391,15 @@ test_mistakes_of_names(void)
 		{SITES "sites.west.proxy.address = '10.1.0.100/24'", "same router id 100"},
 		{SITES WEST_IP "sites.east.proxy.router_id = 101", "same router id 101"},
 		{SITES WEST_IP "proxy.router_id = 7", "same router id 7"},
-		{EXAMPLE "applications.crm.networks = ' ,'", "is empty"},
+		{EXAMPLE "applications.crm.networks = ' ,'", "\"crm\" has no networks"},
+		{EXAMPLE "applications.erp.database = erp", "\"erp\" has no networks"},
 		{SITES "sites.WEST.members = ' '", "already set in line 5"},
 		{SITES "proxy.enabled = off", "contradicts"},
 		{SITES "members.db5.learner = on", "the site decides"},
-		{EXAMPLE "applications.crm.role = shop", "belongs to the application in line 3"},
+		{EXAMPLE "applications.crm.role = shop\napplications.crm.networks = all", "belongs to the application in line 3"},
 		{EXAMPLE "applications.postgres.database = x", "cannot have a role of that name"},
 		{EXAMPLE "applications._x.database = x", "invalid name"},
-		{EXAMPLE "applications.report.read_only = on", "no application writes"}
+		{EXAMPLE "applications.report.read_only = on\napplications.report.networks = all", "no application writes"}
 	};
 
 	for (size_t i = 0; i < lengthof(files); i++)
@@ -451,7 +452,7 @@ static void
 test_applications(void)
 {
 	const char *file = EXAMPLE "applications.CRM.networks = '10.5.0.0/16'\napplications.crm-ro.database = crm\n"
-		"applications.crm-ro.readOnly = on\napplications.crm-ro.role = 'a b'\n";
+		"applications.crm-ro.readOnly = on\napplications.crm-ro.role = 'a b'\napplications.crm-ro.networks = all\n";
 	CtlBundle	bundle = bundle_of(file, "db1");
 	const CtlApplication *all = bundle.spec->applications;
 	const char *rules = ctl_plan_rules(bundle.spec, "");
@@ -464,7 +465,7 @@ test_applications(void)
 	ok(ctl_has_line(rules, "hostssl \"crm\" \"crm\" 10.5.0.0/16 scram-sha-256 # pgraft: client network") &&
 	   strstr(rules, " scram-sha-256\nhost all \"crm\" all reject\n") != NULL,
 	   "these restrict it in the proxies, and on the servers after the rules for the proxies");
-	ok(strstr(rules, "\"a b\" all reject") == NULL, "one without networks is not restricted");
+	ok(strstr(rules, "\"shop\" all reject") == NULL, "the unnamed one without networks is not restricted");
 	ok(strstr(ctl_plan_rules(bundle_of(EXAMPLE "applications.crm.networks = '10.5.0.0/16, all'\n", "db1").spec, ""),
 			  "\"crm\" all reject") == NULL, "nor is one with the network \"all\"");
 	ok(strstr(connection_of(file, "db1", false), " port=6433 dbname=crm user='a b' ") != NULL, "a read-only one uses the readers' port");

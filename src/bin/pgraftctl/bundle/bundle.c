@@ -24,7 +24,6 @@ static int	run_bundle(CtlOptions *options);
 static const char *read_manifest(const char *directory);
 static bool check_secret(const char *directory, const char *name, CtlPart part);
 static void warn_of_few_voters(const CtlSpec *spec);
-static void warn_of_open_applications(const CtlSpec *spec);
 static bool provide_certificates(const CtlSpec *spec, const char *directory);
 static void write_bundles(CtlSpec *spec, const char *text, const char *directory, const char *old_manifest);
 static const char *provide_part(const char *directory, const CtlBundle *bundle, CtlPart part);
@@ -95,7 +94,6 @@ run_bundle(CtlOptions *options)
 	ctl_exit_unless(is_valid && ctl_make_parent(directory) && ctl_make_directory(directory, 0700) &&
 					provide_certificates(spec, directory));
 	warn_of_few_voters(spec);
-	warn_of_open_applications(spec);
 	write_bundles(spec, text, directory, manifest);
 	return CTL_OK;
 }
@@ -140,23 +138,6 @@ warn_of_few_voters(const CtlSpec *spec)
 	pg_log_warning("a cluster of fewer than three members cannot fail over; a witness counts as a member");
 	if (n_voters < spec->n_machines)
 		pg_log_warning_detail("Learners and the members of a standby site do not count.");
-}
-
-/* Warns of an application without networks in a database that another one restricts.  It may be a typo. */
-static void
-warn_of_open_applications(const CtlSpec *spec)
-{
-	foreach_application(one, spec)
-	{
-		bool		is_restricted = false;
-
-		foreach_application(other, spec)
-			is_restricted |= ctl_is_restricted(other) && strcmp(other->database, one->database) == 0;
-		if (!is_restricted || one->networks != NULL || one->name == NULL || !ctl_spec_is_on(spec, "proxy.enabled"))
-			continue;
-		pg_log_warning("application \"%s\" has no networks, so it can reach database \"%s\" from any address", one->name, one->database);
-		pg_log_warning_hint("List them in \"applications.%s.networks\", or write \"all\" there.", one->name);
-	}
 }
 
 static bool

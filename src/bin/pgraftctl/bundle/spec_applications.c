@@ -75,9 +75,9 @@ check_application(CtlSpec *spec, const CtlApplication *application)
 	else if (ctl_read_spec_value(CTL_SPEC_ROLE, application->role) == NULL)
 		ctl_add_mistake(spec, application->line, psprintf("application \"%s\" cannot have a role of that name", name),
 						psprintf("Choose another one in \"applications.%s.role\".", name));
-	if (name != NULL && application->networks != NULL && ctl_split_list(application->networks)[0] == NULL)
-		ctl_add_mistake(spec, application->line, psprintf("\"applications.%s.networks\" is empty", name),
-						"List the networks, or write \"all\".");
+	if (name != NULL && ctl_split_list(application->networks)[0] == NULL)
+		ctl_add_mistake(spec, application->line, psprintf("application \"%s\" has no networks", name),
+						psprintf("List those of its clients in \"applications.%s.networks\", or write \"all\" there.", name));
 	foreach_application(other, spec)
 	{
 		if (other < application && strcmp(other->role, application->role) == 0)
