@@ -133,6 +133,9 @@ is(join(' ', grep { $first{$_} && !/bundle|manifest/ } split(' ', changed())), '
 ok(index(slurp_file('secrets/db6.bundle'), slurp_file('secrets/application.crm.password')) >= 0, 'the bundles have the new password');
 put('shop.conf', $two_sites . "applications.shob.database = shop\n");
 command_fails_like(\@bundle, qr/line \d+: application "shob" has no networks/, 'a named application must say from where it connects');
+put('shop.conf', $two_sites . "hba = 'hostssl all all 10.9.0.0/16 scram-sha-256'\n");
+command_fails_like(\@bundle, qr/line \d+: .* role "shop" from outside its networks\n.*"application.networks"/,
+	"a rule for all roles cannot override an application's networks");
 put('shop.conf', $two_sites . "members.db2.settings.pgraft.failover_priorty = 1\n");
 command_fails_like(\@bundle, qr/Did you mean "pgraft.failover_priority"/, "a typo in a member's setting is named");
 put('shop.conf', $two_sites =~ s/db2, db3/db2/r =~ s/'db5, db6'/'db3, db5, db6'/r);

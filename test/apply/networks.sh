@@ -70,9 +70,7 @@ networks() {
 	is_refused 10.77.0.1 5432 'no pg_hba.conf entry'
 
 	set_networks 10.77.0.64/26
-	bundle "echo \"hba = 'hostssl all all 10.9.0.0/16 scram-sha-256'\" >>shop.conf"
 	apply 3 --yes
 	said 3 "$named"
-	said 3 'admits role "shop" whatever its "networks" are'
 	is_refused 10.77.0.100 6432 'login rejected'
 }

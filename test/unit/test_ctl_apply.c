@@ -479,6 +479,56 @@ test_applications(void)
 	ok(ctl_application_password(&bundle, &all[1]) == NULL, "a witness gets none of them");
 }
 
+#define RESTRICTED EXAMPLE "application.networks = '10.1.0.0/16, fd01::/32, samenet'\n"
+#define RULE(text) "hba = '" text "'\n"
+#define FOR_ALL RULE("hostssl all all 10.9.0.0/16 md5")
+
+/* Each row has the line of the rule that contradicts an application's networks, or 0. */
+static void
+test_wider_rules(void)
+{
+	static const struct
+	{
+		const char *file;
+		int			line;
+		const char *name;
+	}			rows[] = {
+		{RESTRICTED FOR_ALL, 8, "another network"},
+		{RESTRICTED RULE("host all all 10.1.0.0/15 md5"), 8, "a larger network"},
+		{RESTRICTED RULE("host all all 10.1.0.0 255.0.255.0 md5"), 8, "a mask with a gap"},
+		{RESTRICTED RULE("host all all a01::/32 md5"), 8, "the same bytes in IPv6"},
+		{RESTRICTED RULE("host all all all ldap"), 8, "all addresses"},
+		{RESTRICTED RULE("host all all .example.com md5"), 8, "a host name"},
+		{RESTRICTED RULE("host all all 127.0.0.0/1 md5"), 8, "more than the loopback network"},
+		{RESTRICTED RULE("hostnossl crm,replication ann,all 10.9.0.0/16 md5"), 8, "lists, and another database"},
+		{EXAMPLE "applications.crm.networks = '10.1.0.0/16'\n" FOR_ALL, 8, "a named application"},
+		{RESTRICTED FOR_ALL RULE("host all shop 10.9.0.0/16 reject"), 8, "a later reject"},
+		{RESTRICTED RULE("host all shop 10.9.0.0/17 reject") FOR_ALL, 9, "a reject of half the network"},
+		{RESTRICTED RULE("host shop shop 10.9.0.0/16 reject") FOR_ALL, 9, "a reject for one database"},
+		{RESTRICTED RULE("host all ann 10.9.0.0/16 reject") FOR_ALL, 9, "a reject of another role"},
+		{RESTRICTED RULE("hostnossl all shop 10.9.0.0/16 reject") FOR_ALL, 9, "a reject of other connections"},
+		{RESTRICTED RULE("host all shop 10.8.0.0/15 reject") FOR_ALL, 0, "an earlier reject of the role"},
+		{RESTRICTED RULE("host all all 10.1.2.0/24 cert") RULE("host all all fd01:0:1::/48 md5"), 0, "parts of its networks"},
+		{RESTRICTED RULE("host all all 10.1.0.0 255.255.0.0 md5") RULE("host all all samenet md5"), 0, "its own networks"},
+		{RESTRICTED RULE("host all shop,+staff,\"all\" all md5"), 0, "names of roles"},
+		{RESTRICTED RULE("host all all 10.9.0.0/16 reject"), 0, "a reject for all"},
+		{RESTRICTED RULE("local all all peer") RULE("host all all 127.0.0.1/32 md5"), 0, "the member's own machine"},
+		{RESTRICTED RULE("host replication all all md5"), 0, "replication"},
+		{EXAMPLE FOR_ALL, 0, "no networks"},
+		{EXAMPLE "application.networks = all\n" FOR_ALL, 0, "the network \"all\""}
+	};
+
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		const CtlSpec *spec = ctl_parse_spec(rows[i].file);
+
+		ok(rows[i].line == 0 ? spec->n_mistakes == 0 :
+		   spec->n_mistakes == 1 && spec->mistakes[0].line == rows[i].line &&
+		   strstr(spec->mistakes[0].message, "outside its networks") != NULL,
+		   "a rule %s an application's networks: %s", rows[i].line == 0 ? "agrees with" : "contradicts", rows[i].name);
+	}
+}
+
 static void
 test_pool_mode_choice(void)
 {
@@ -583,6 +633,7 @@ main(int argc, char **argv)
 	test_sites();
 	test_single_members();
 	test_applications();
+	test_wider_rules();
 	test_pool_mode_choice();
 	test_restore_tests();
 	test_backup_server();

@@ -121,9 +121,6 @@ extern bool ctl_confirm_refusals(const CtlApply *apply);
 extern CtlRulesVerdict ctl_judge_rules(const CtlApply *apply, PGconn *primary, const char *old,
 									   const char *rules);
 
-/* Warns of each "hba" entry for all roles that admits an application outside its networks. */
-extern void ctl_warn_of_wider_rules(const CtlSpec *spec);
-
 /* ---- cluster_steps.c ---- */
 
 /* Checks that the bundle fits the cluster, if a primary answers. */

@@ -190,7 +190,6 @@ apply_rules(const CtlApply *apply, PGconn *primary)
 	const char *rules = ctl_with_block(old, ctl_plan_rules(spec, find_unlisted(spec, primary, true)));
 	CtlRulesVerdict verdict = ctl_judge_rules(apply, primary, old, rules);
 
-	ctl_warn_of_wider_rules(spec);
 	if (verdict == CTL_RULES_WAIT)
 		return ctl_report_item(CTL_ITEM_PENDING, "authentication rules",
 							   "apply the bundle again when the cluster can name its clients, or use --yes");

@@ -189,28 +189,3 @@ print_refusals(Refusals refusals)
 			pg_log_warning_detail("%s", line);
 	}
 }
-
-void
-ctl_warn_of_wider_rules(const CtlSpec *spec)
-{
-	foreach_application(one, spec)
-	{
-		/*
-		 * no role has the empty name, so a rule that names this one is not
-		 * reported
-		 */
-		CtlLogin	anybody = {one->database, "", "", NULL};
-
-		for (int i = 0; i < spec->n_entries && ctl_is_restricted(one); i++)
-		{
-			const char *rule = spec->entries[i].value;
-			const char *method;
-
-			if (strcmp(spec->entries[i].key, "hba") != 0 || (method = ctl_hba_method(rule, &anybody)) == NULL ||
-				strcmp(method, CTL_UNKNOWN_METHOD) == 0)
-				continue;
-			pg_log_warning("the rule \"%s\" admits role \"%s\" whatever its \"networks\" are", rule, one->role);
-			pg_log_warning_hint("In the cluster file, let that rule name the roles for which it is meant.");
-		}
-	}
-}

@@ -12,10 +12,13 @@
  */
 #include "pgraftctl.h"
 
+#include "pgraft/hba_text.h"
+
 #include "bundle/bundle.h"
 
 static void add_application(CtlSpec *spec, int line, const char *name);
 static void check_application(CtlSpec *spec, const CtlApplication *application);
+static void check_rules(CtlSpec *spec);
 
 void
 ctl_read_applications(CtlSpec *spec)
@@ -42,6 +45,7 @@ ctl_read_applications(CtlSpec *spec)
 	}
 	for (int i = 0; i < spec->n_applications; i++)
 		check_application(spec, &spec->applications[i]);
+	check_rules(spec);
 }
 
 /* Adds the application of that name, or with NULL the one of the keys "application.*". */
@@ -90,6 +94,37 @@ check_application(CtlSpec *spec, const CtlApplication *application)
 		ctl_add_mistake(spec, application->line,
 						psprintf("application \"%s\" is read-only, and no application writes to database \"%s\"", name, application->database),
 						psprintf("Name the database of another application in \"applications.%s.database\".", name));
+}
+
+/*
+ * Records each "hba" entry for all roles that would override an application's networks.  The entries must
+ * precede the applications' rules, because they can reject a client or demand more than a password.
+ */
+static void
+check_rules(CtlSpec *spec)
+{
+	PgraftHbaRule *rules = pg_malloc(sizeof(PgraftHbaRule) * spec->n_entries);
+	int			n = 0;
+
+	for (const CtlSpecEntry *entry = spec->entries; entry < spec->entries + spec->n_entries; entry++)
+	{
+		if (strcmp(entry->key, "hba") != 0 || entry->value == NULL)
+			continue;
+		rules[n] = pgraft_hba_split(entry->value);
+		foreach_application(one, spec)
+		{
+			if (one->networks == NULL || !ctl_hba_admits_outside(rules, n, one->role, one->networks) ||
+				ctl_split_list(one->networks)[0] == NULL)
+				continue;
+			ctl_add_mistake(spec, entry->line,
+							psprintf("this rule for all roles admits role \"%s\" from outside its networks", one->role),
+							psprintf("Name the roles or groups for which the rule is meant, or widen \"%snetworks\".",
+									 one->name != NULL ? ctl_key_of("applications.*.", one->name) : "application."));
+			break;
+		}
+		n++;
+	}
+	pg_free(rules);
 }
 
 bool

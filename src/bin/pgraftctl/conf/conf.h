@@ -244,6 +244,8 @@ extern char *ctl_hba_diff(const char *before, const char *after);
 
 /* ---- hba_match.c ---- */
 
+struct PgraftHbaRule;
+
 typedef struct CtlLogin
 {
 	const char *database;
@@ -257,6 +259,13 @@ typedef struct CtlLogin
 
 /* Returns the method of the first rule that matches, or NULL.  Without an address, "reject" is skipped. */
 extern const char *ctl_hba_method(const char *text, const CtlLogin *login);
+
+/*
+ * Returns whether rules[n] is for all roles, and admits this one from another machine outside the networks.
+ * It does not if an earlier rule rejects all such logins.
+ */
+extern bool ctl_hba_admits_outside(const struct PgraftHbaRule *rules, int n, const char *role,
+								   const char *networks);
 
 /* ---- ownership.c ---- */
 

@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * hba_match.c
- *	  Finds the rule of pg_hba.conf that would decide a login over TLS.
+ *	  Finds the rule of pg_hba.conf that would decide a login over TLS, and rules that are too wide.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -26,9 +26,23 @@ typedef enum Match
 	MATCH_YES
 } Match;
 
+typedef struct Network
+{
+	int			size;			/* in bytes; 0 = a keyword or a host name */
+	unsigned char address[sizeof(struct in6_addr)];
+	unsigned char mask[sizeof(struct in6_addr)];
+} Network;
+
+#define OWN_MACHINE "127.0.0.0/8, ::1/128, localhost, samehost"
+
 static Match match_list(const char *field, const char *name, const CtlLogin *login);
 static Match match_item(const char *item, bool is_quoted, const char *name, const CtlLogin *login);
 static Match match_address(const char *field, const CtlLogin *login);
+static bool rejects_first(const PgraftHbaRule *earlier, const PgraftHbaRule *rule, const char *role);
+static bool has_role(const char *field, const char *role);
+static bool is_within(const char *inner, const char *outer);
+static bool contains(Network outer, Network inner);
+static Network parse_network(const char *field);
 static int	parse_address(const char *text, unsigned char *bytes);
 
 const char *
@@ -114,31 +128,98 @@ match_item(const char *item, bool is_quoted, const char *name, const CtlLogin *l
 static Match
 match_address(const char *field, const CtlLogin *login)
 {
-	size_t		length = strcspn(field, "/ \t");
-	unsigned char client[sizeof(struct in6_addr)];
-	unsigned char network[sizeof(struct in6_addr)];
-	unsigned char mask[sizeof(struct in6_addr)] = {0};
-	int			size = parse_address(pnstrdup(field, length), network);
-	int			client_size;
+	Network		network = parse_network(field);
+	Network		client;
 
 	if (login->address == NULL)
 		return ctl_hba_is_loopback(field) ? MATCH_NO : MATCH_YES;
-	client_size = parse_address(login->address, client);
+	client = parse_network(login->address);
 	if (strcmp(field, "all") == 0 || strcmp(field, "samenet") == 0 || pg_strcasecmp(field, login->address) == 0)
 		return MATCH_YES;
 	if (strcmp(field, "localhost") == 0)
 		return MATCH_NO;
-	if (size == 0 || client_size == 0)
+	if (network.size == 0 || client.size == 0)
 		return MATCH_UNKNOWN;
-	if (field[length] != '/')
-		(void) parse_address(ctl_trim(field + length, strlen(field + length)), mask);
-	for (int bit = 0; field[length] == '/' &&
-		 bit < Min(ctl_number_of(field + length + 1), size * BITS_PER_BYTE); bit++)
-		mask[bit / BITS_PER_BYTE] |= 0x80 >> bit % BITS_PER_BYTE;
-	for (int i = 0; i < size; i++)
-		if (size != client_size || ((client[i] ^ network[i]) & mask[i]) != 0)
-			return MATCH_NO;
-	return MATCH_YES;
+	return contains(network, client) ? MATCH_YES : MATCH_NO;
+}
+
+/* No role has the empty name, so only the keyword "all" matches it. */
+bool
+ctl_hba_admits_outside(const PgraftHbaRule *rules, int n, const char *role, const char *networks)
+{
+	const PgraftHbaRule *rule = &rules[n];
+
+	if (strncmp(rule->type, "host", strlen("host")) != 0 || strcmp(rule->method, "reject") == 0 ||
+		strcmp(rule->database, "replication") == 0 || strstr(rule->user, "all") == NULL || !has_role(rule->user, ""))
+		return false;
+	for (char **network = ctl_split_list(psprintf("%s, " OWN_MACHINE, networks)); *network != NULL; network++)
+		if (is_within(rule->address, *network))
+			return false;
+	for (int i = 0; i < n; i++)
+		if (rejects_first(&rules[i], rule, role))
+			return false;
+	return true;
+}
+
+/* Returns whether the earlier rule rejects each login of the role that the other one matches. */
+static bool
+rejects_first(const PgraftHbaRule *earlier, const PgraftHbaRule *rule, const char *role)
+{
+	return strcmp(earlier->method, "reject") == 0 &&
+		(strcmp(earlier->type, "host") == 0 || strcmp(earlier->type, rule->type) == 0) &&
+		(strcmp(earlier->database, "all") == 0 || strcmp(earlier->database, rule->database) == 0) &&
+		is_within(rule->address, earlier->address) && has_role(earlier->user, role);
+}
+
+/* Returns whether the field matches the role, whatever its groups are. */
+static bool
+has_role(const char *field, const char *role)
+{
+	CtlLogin	login = {NULL, role, "", NULL};
+
+	return match_list(field, role, &login) == MATCH_YES;
+}
+
+/* Returns whether each address of one field is certainly among those of the other. */
+static bool
+is_within(const char *inner, const char *outer)
+{
+	return strcmp(outer, "all") == 0 || pg_strcasecmp(inner, outer) == 0 ||
+		contains(parse_network(outer), parse_network(inner));
+}
+
+static bool
+contains(Network outer, Network inner)
+{
+	for (int i = 0; i < outer.size; i++)
+		if ((((inner.address[i] ^ outer.address[i]) | ~inner.mask[i]) & outer.mask[i]) != 0)
+			return false;
+	return outer.size > 0 && outer.size == inner.size;
+}
+
+/* Reads an address with a prefix length, with a netmask, or alone. */
+static Network
+parse_network(const char *field)
+{
+	size_t		length = strcspn(field, "/ \t");
+	const char *rest = field + length;
+	char		address[INET6_ADDRSTRLEN];
+	Network		network = {0};
+	int			bits;
+
+	strlcpy(address, field, Min(length + 1, sizeof(address)));
+	network.size = parse_address(address, network.address);
+	bits = network.size * BITS_PER_BYTE;
+	if (*rest == '/')
+		bits = Min(bits, ctl_number_of(rest + 1));
+	else if (*rest != '\0')
+	{
+		bits = 0;
+		(void) parse_address(ctl_trim(rest, strlen(rest)), network.mask);
+	}
+	for (int bit = 0; bit < bits; bit++)
+		network.mask[bit / BITS_PER_BYTE] |= 0x80 >> bit % BITS_PER_BYTE;
+	return network;
 }
 
 /* Returns the number of bytes of an IP address, or 0 for any other text. */
