@@ -99,6 +99,8 @@ sub modes
 	like(PgraftProxy::output('pg_dump', '-d', $proxy->connection('transaction', $login)), qr/Connect to port $proxy->{ports}{write} /,
 		'the transaction port sends pg_dump to the main port');
 	is($proxies[1]->ask('write', $login, 'SHOW pgraft.proxy_pool_mode'), 'transaction', 'the operator can choose transaction mode');
+	is(join(' ', map { $_->said =~ /listening on .* for readers, both in (\w+) mode/ } @proxies), 'session transaction transaction',
+		'each proxy logs its mode when it starts');
 	return;
 }
 

@@ -93,8 +93,9 @@ start(CtlProxy *proxy)
 		return false;
 	ctl_read_proxy_certificate(proxy);
 	warn_of_old_pgbouncer(proxy);
-	pg_log_info("listening on %s: port %d for the primary, port %d for readers%s%s", proxy->listen,
+	pg_log_info("listening on %s: port %d for the primary, port %d for readers, both in %s mode%s%s", proxy->listen,
 				proxy->ports[CTL_WRITE_PORT], proxy->ports[CTL_READ_PORT],
+				ctl_has_session_mode(proxy, CTL_WRITE_PORT) ? "session" : "transaction",
 				proxy->ports[CTL_SESSION_PORT] != 0 ? psprintf(", port %d for sessions", proxy->ports[CTL_SESSION_PORT]) : "",
 				proxy->ports[CTL_TRANSACTION_PORT] != 0 ?
 				psprintf(", port %d for transactions", proxy->ports[CTL_TRANSACTION_PORT]) : "");
