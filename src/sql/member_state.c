@@ -347,7 +347,9 @@ show_member_state(void)
 	appendStringInfo(&text, " promoted_behind=" UINT64_FORMAT, local.promoted_behind);
 	append_upgrade(&text, document, &local);
 	append_commands(&text, document);
-	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER);
+
+	/* a worker that hangs leaves its last state behind */
+	pgraft_answer_repairer(&text, document, status.raft.state == RAFT_LEADER && pgraft_is_confirmed(&status));
 	if (strncmp(application_name, PGRAFT_COPY_SESSION, strlen(PGRAFT_COPY_SESSION)) == 0)
 		appendStringInfo(&text, " working=%s", works_for_copy() ? "on" : "off");
 	pfree(document);

@@ -43,6 +43,8 @@ sub depose
 	my $new = $cluster->wait_primary(not => 1);
 	$cluster->query($new, "INSERT INTO writes VALUES ('$row', 1)");
 	is($cluster->query(1, 'SELECT pg_is_in_recovery(), pgraft_is_primary()'), 'f|f', "$row: the deposed primary is out of recovery, and fenced");
+	$cluster->eventually_is(1, q{SET application_name = pgraft_repairer_2_0; SELECT substring(current_setting('pgraft.member_state'), 'turn=\w+')},
+		'turn=elsewhere', "$row: it sends a supervisor that ends its repair to the present leader");
 	return $new;
 }
 

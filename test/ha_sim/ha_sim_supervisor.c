@@ -19,6 +19,18 @@
 unsigned long supervisor_actions[N_SUPERVISOR_ACTIONS];
 unsigned long supervisor_kills[N_SUPERVISOR_ACTIONS];
 
+/* Returns whether the member leads, and has recently heard a majority, as in pgraft_is_confirmed(). */
+static bool
+is_confirmed_leader(const Server *server)
+{
+	struct raft_status status;
+
+	raft_status(server->worker.raft, &status);
+	return server->worker.policy.leading.term != 0 &&
+		(server->worker.input.n_peers == 0 ||
+		 server->clock < status.quorum_contact + 2 * server->election_timeout);
+}
+
 /* Sends the state to a member that takes itself for the leader.  Returns like ctl_tell_leader(). */
 static int
 tell_leader(World *world, const Server *server, PgraftRepairerState state)
@@ -33,7 +45,7 @@ tell_leader(World *world, const Server *server, PgraftRepairerState state)
 		if (!runs(world, other) || other->is_witness || other->cluster != server->cluster ||
 			!worker->input.loaded || (other != server && !port_answers(world, server, other)))
 			continue;
-		if (worker->policy.leading.term != 0 && member != NULL)
+		if (is_confirmed_leader(other) && member != NULL)
 		{
 			worker->input.repairers[server->id - 1] = (PgraftRepairer) {server->id, state, other->clock};
 			worker->next_turn = 0;
