@@ -108,7 +108,7 @@ database_of(const World *world, const Server *server)
 
 /* ---- ha_sim_main.c ---- */
 
-/* Returns a number in [low, high]. */
+/* Returns a number in [low, high].  Only one argument of a call may draw, because their order varies. */
 extern uint64 draw(World *world, uint64 low, uint64 high);
 extern bool one_in(World *world, uint64 n);
 extern void trace(World *world, const char *format,...) __attribute__((format(__printf__, 2, 3)));

@@ -296,7 +296,11 @@ void
 aim_at_promotion(World *world, Server *server)
 {
 	if (may_inject(world) && world->plan <= PLAN_CHAOS && one_in(world, 5))
-		begin_fault(world, server, one_in(world, 2) ? FAULT_CRASH : FAULT_LINK, draw(world, 100, 6000));
+	{
+		raft_time	duration = draw(world, 100, 6000);
+
+		begin_fault(world, server, one_in(world, 2) ? FAULT_CRASH : FAULT_LINK, duration);
+	}
 }
 
 /* Proposes a recent command of a server again, as if it had been delayed on its way. */

@@ -185,9 +185,12 @@ disturb_relay(World *world)
 		cascaded->refused_until = world->outcome.deadline;
 	}
 	else
+	{
+		Fault		fault = faults[draw(world, 0, lengthof(faults) - 1)];
+
 		begin_fault(world, one_in(world, 4) ? cascaded :
-					server_of(world, pgraft_ha_relay_of(&world->document, cascaded->id)),
-					faults[draw(world, 0, lengthof(faults) - 1)], NEVER);
+					server_of(world, pgraft_ha_relay_of(&world->document, cascaded->id)), fault, NEVER);
+	}
 }
 
 static bool

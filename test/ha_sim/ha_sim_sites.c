@@ -97,10 +97,15 @@ votes_move(World *world)
 static void
 inject_site_faults(World *world)
 {
+	raft_time	duration;
+	Fault		fault;
+
 	if (!one_in(world, votes_move(world) ? 4 : 1000))
 		return;
 	count_second_fault(world);
-	fail_site(world, (int) draw(world, 0, N_SITES - 1), draw_site_fault(world), draw(world, 100, 8000));
+	duration = draw(world, 100, 8000);
+	fault = draw_site_fault(world);
+	fail_site(world, (int) draw(world, 0, N_SITES - 1), fault, duration);
 }
 
 /* ----------------------------------------------------------------

@@ -109,7 +109,11 @@ disturb(World *world)
 	int			host = (int) draw(world, 0, N_HOSTS - 1);
 
 	if (one_in(world, 250))
-		begin_fault(world, server, faults[draw(world, 0, lengthof(faults) - 1)], draw(world, 100, 6000));
+	{
+		raft_time	duration = draw(world, 100, 6000);
+
+		begin_fault(world, server, faults[draw(world, 0, lengthof(faults) - 1)], duration);
+	}
 	if (one_in(world, 200))
 		down_until[host] = world->now + draw(world, 100, 4000);
 	if (one_in(world, 250) && hosts[host].postgres.in_recovery)
