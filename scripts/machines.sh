@@ -1,10 +1,12 @@
-# Debian machines with a real systemd, for scripts/test-systemd and scripts/test-apply.  They are namespaces on
-# overlays of the bare Debian 13 of scripts/test-packages, in memory.  Needs root, and a file system of type cgroup2.
+# Debian machines with a real systemd, for scripts/test-systemd, scripts/test-apply and scripts/test-vm.  They are
+# namespaces on overlays of the bare Debian 13 of scripts/test-packages, in memory.  Needs root, and a file system of
+# type cgroup2.
 #
 #	ROOTS=...	where scripts/test-packages has its machines (build/roots)
 #	REUSE=1		take the packages that it has built last
 #	IMAGE=...	a layer on that Debian in which systemd and /packages/*.deb are installed already
 #	limit=...	seconds that one command on a machine may take (240)
+#	patience=...	seconds that a wait may take (90)
 #	NICE=...	the command that runs apt (nice)
 #
 # The script sets "unit" to the members' service.
@@ -26,6 +28,7 @@ groups=$2
 root=$(realpath "${ROOTS:-build/roots}/trixie")
 data=/var/lib/postgresql/17/main
 servers="1 2 3"
+way_in=()
 export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C.UTF-8
 
 # ---- machines ----
@@ -111,17 +114,19 @@ cut_power() { kill -KILL "$(first_process "$1")"; wait "${parent[$1]}" || true; 
 restart_machine() { as_root "$1" 'systemctl poweroff' || true; wait "${parent[$1]}" || true; boot "$1"; }
 
 # In a scope, as the commands of a login are.
-enter() (
+enter_namespaces() (
 	pid=$(first_process "$1")
 	[ "$(cat "/proc/$pid/comm")" = systemd ] || exit 1
 	echo 0 >"/proc/$pid/root/sys/fs/cgroup/init.scope/cgroup.procs" || exit 1
 	exec timeout "${limit:-240}" nsenter -a -t "$pid" systemd-run -q --scope --expand-environment=no runuser -l "$2" -c "set -e; $3" </dev/null
 )
+# enter MACHINE USER COMMANDS: runs the commands there.  scripts/virtual-machines.sh has another way in.
+enter() { "${way_in[$1]:-enter_namespaces}" "$@"; }
 as_root() { echo "== server $1 # $2"; enter "$1" root "$2"; }
 on() { echo "== server $1 \$ $2"; enter "$1" postgres "$2"; }
 
 await() {
-	local end=$((SECONDS + 90))
+	local end=$((SECONDS + ${patience:-90}))
 
 	until enter "$1" postgres "$2" >"$area/log" 2>&1; do
 		[ $SECONDS -lt $end ] || { echo "timed out on server $1: $2"; cat "$area/log"; exit 1; } >&2
@@ -145,6 +150,14 @@ with_role() {
 	done
 }
 
+epoch_on() { enter "$1" postgres 'psql -Atc "SELECT epoch FROM pg_stat_pgraft_ha"'; }
+
+# Prints the causes of the epochs after $2, as "pgraftctl history" on machine $1 shows them.
+causes_after() {
+	enter "$1" postgres 'pgraftctl history --format tsv' |
+		awk -F '\t' -v after="$2" 'NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next } $at["epoch"] > after { print $at["cause"] }' | xargs
+}
+
 await_streaming() {
 	await "$1" 'pgraftctl status; psql -Atc "SELECT count(*) FROM pgraft_ha_members() WHERE synchronous AND state = \$\$streaming\$\$" | grep -x 2'
 }
@@ -157,4 +170,44 @@ settled() {
 		await "$n" "systemctl is-active $unit; grep /$unit.service /proc/\$(head -1 $data/postmaster.pid)/cgroup"
 		await_streaming "$n"
 	done
+}
+
+# ---- drills on machine 4 ----
+
+declare -A drills=()
+
+# Begins a drill.  $1: commands that prepare its login, and set "to" to its connection string; $2: its name, if it is
+# one of several
+begin_drill() {
+	local name=${2:-drill}
+
+	drill_login=$1
+	limit=3600 enter 4 postgres "$1
+		sh -c 'echo \$\$ >$name.pid; exec env --default-signal=INT pgraftctl drill --duration 1h -d \"\$0\"' \"\$to\"
+		exit" >"$area/$name" 2>&1 &
+	drills[$name]=$!
+	await_drills
+}
+
+# Waits until each drill has committed 100 more rows.
+await_drills() {
+	local counts="psql \"\$to\" -Atc \"SELECT format('SELECT count(*) FROM %s;', oid::regclass) FROM pg_class
+		WHERE relname ~ '^pgraft_drill_' AND relkind = 'r' ORDER BY relname\" | psql \"\$to\" -At"
+
+	await 4 "$drill_login; $counts >counts; test \$(wc -l <counts) -eq ${#drills[@]}"
+	await 4 "$drill_login; $counts | paste - counts | awk -F '\t' '\$1 > \$2 + 100 { n++ } END { exit n != ${#drills[@]} }'"
+}
+
+# Ends the drills, and fails unless each has passed.
+end_drills() {
+	local name status=0
+
+	await_drills
+	for name in "${!drills[@]}"; do
+		on 4 "kill -INT \$(cat $name.pid)"
+		wait "${drills[$name]}" || status=1
+		cat "$area/$name"
+	done
+	drills=()
+	return $status
 }

@@ -102,20 +102,15 @@ begin_watching() {
 		ip -n "m$n" -o monitor address > >(sed -u "s/^/machine $n: /" >>"$area/addresses") &
 		monitors+=($!)
 	done
-	limit=3600 enter 4 postgres "$client; echo \$\$ >drill.pid
-		exec env --default-signal=INT pgraftctl drill --duration 1h --json -d 'dbname=shop tcp_user_timeout=3000' >drill.json 2>drill.log" &
-	drilling=$!
-	await "$(with_role t)" "psql shop -Atc \"SELECT 1 FROM pg_stat_user_tables WHERE relname ~ 'drill' AND n_tup_ins > 0\" | grep 1"
+	begin_drill "$client; to=tcp_user_timeout=3000"
 }
 
 # No commit is lost, the primary has moved once and without a rewind, and each virtual IP in $@ once or twice.
 judge_update() {
 	local n address moves
 
-	on 4 'kill -INT $(cat drill.pid)'
-	wait "$drilling" || { on 4 'cat drill.log drill.json'; exit 1; }
+	end_drills
 	kill "${monitors[@]}"
-	on 4 'cat drill.json; grep -q "\"lost_commits\": 0" drill.json'
 	on 1 "pgraftctl history | tail -n 20; psql -Atc \"SELECT string_agg(kind, ' ') FROM pgraft_history WHERE epoch > $epoch\" | grep -x switchover"
 	for n in $servers; do
 		as_root "$n" "journalctl -u $unit --since @$began >journal; grep -q 'ready to accept' journal; if grep -E 'Rewinding|Cloning' journal; then exit 1; fi"

@@ -1,4 +1,4 @@
-# The packages of release 1.6 set up a cluster.  It is upgraded under load, as docs/operate/upgrade-pgraft.md says,
+# The packages of release 1.6 set up a cluster.  It is upgraded under the drill, as docs/operate/upgrade-pgraft.md says,
 # and "apply" then changes no password, port, mode or setting.  The rules wait until the proxies are upgraded, too.
 # shellcheck shell=bash disable=SC2016,SC2154
 
@@ -47,7 +47,9 @@ switch_over() {
 upgrade_members() {
 	local n primary
 
-	for n in 1 2 3 4; do as_root $n 'dpkg --install /packages/*pgraft*.deb'; done
+	as_root 4 'dpkg --install /packages/*pgraft*.deb'
+	begin_drill "$client; to=tcp_user_timeout=3000"
+	for n in $servers; do as_root "$n" 'dpkg --install /packages/*pgraft*.deb'; done
 	primary=$(with_role t)
 	for n in $(with_role f) $primary; do
 		[ "$n" != "$primary" ] || switch_over "$2"
@@ -97,6 +99,7 @@ upgrade_from() {
 	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x $3"
 	apply 1
 	said 1 '^changed +authentication rules'
+	end_drills
 	await 4 "$client; psql -c 'INSERT INTO orders VALUES (0)'"
 	as_root "$(with_role t)" 'systemctl start pgraft-backup@full'
 	everywhere "SELECT string_agg(DISTINCT status, ',') FROM pgraft_health WHERE check_name = 'backups'" ok

@@ -2,13 +2,6 @@
 # shellcheck shell=bash disable=SC2016,SC2154
 
 planned_primary() { with_role t | grep .; }
-planned_epoch() { enter "$1" postgres 'psql -Atc "SELECT epoch FROM pg_stat_pgraft_ha"'; }
-
-# Prints the causes of the epochs after $2, as "pgraftctl history" on machine $1 shows them.
-planned_causes() {
-	enter "$1" postgres 'pgraftctl history --format tsv' |
-		awk -F '\t' -v after="$2" 'NR == 1 { for (i = 1; i <= NF; i++) at[$i] = i; next } $at["epoch"] > after { print $at["cause"] }' | xargs
-}
 
 planned_no_repair() {
 	local n
@@ -20,21 +13,16 @@ planned_no_repair() {
 
 # Runs a function for the primary under the drill.  It must cause one switchover, and nothing else.
 planned_step() {
-	local old epoch drill
+	local old epoch
 
 	old=$(planned_primary)
-	epoch=$(planned_epoch "$old")
-	limit=900 enter 4 postgres "$client; echo \$\$ >drill.pid
-		exec pgraftctl drill -d 'keepalives_idle=1 keepalives_interval=1 keepalives_count=10'" >"$area/drill" 2>&1 &
-	drill=$!
-	await "$old" "psql shop -Atc \"SELECT sum(n_tup_ins) > 20 FROM pg_stat_user_tables WHERE relname ~ 'drill'\" | grep -x t"
+	epoch=$(epoch_on "$old")
+	begin_drill "$client; to='keepalives_idle=1 keepalives_interval=1 keepalives_count=10'"
 	"$1" "$old"
 	settled
-	on 4 'kill -INT $(cat drill.pid)'
-	wait "$drill" || { cat "$area/drill"; exit 1; }
-	cat "$area/drill"
+	end_drills
 	on "$old" 'pgraftctl history'
-	[ "$(planned_causes "$old" "$epoch")" = switchover ]
+	[ "$(causes_after "$old" "$epoch")" = switchover ]
 	[ "$(planned_primary)" != "$old" ]
 	planned_no_repair
 }
@@ -76,7 +64,7 @@ planned_shutdown() {
 	local n old epoch causes
 
 	old=$(planned_primary)
-	epoch=$(planned_epoch "$old")
+	epoch=$(epoch_on "$old")
 	for n in $servers; do
 		as_root "$n" "systemd-run --timer-property=AccuracySec=1ms --on-active=$((3 + (n == old ? 0 : $1))) systemctl poweroff"
 	done
@@ -84,7 +72,7 @@ planned_shutdown() {
 	for n in $servers; do boot "$n"; done
 	settled
 	on "$old" 'pgraftctl history'
-	causes=$(planned_causes "$old" "$epoch")
+	causes=$(causes_after "$old" "$epoch")
 	[[ $(grep -o switchover <<<"$causes" | wc -l) =~ ^$2$ ]]
 	planned_no_repair
 }

@@ -42,29 +42,6 @@ login_of() {
 		to='$(grep -A 1 "^Clients of \"$1\"" "$area/1/root/said" | tail -n 1)'"
 }
 
-begin_drill() {
-	on 4 'rm -f drill.*'
-	limit=900 enter 4 postgres "$shop; sh -c 'echo \$\$ >drill.pid; exec pgraftctl drill --json -d \"\$0\"' \"\$to\" >drill.json; exit" &
-	drill=$!
-	await_drill
-}
-
-# Waits until the drill has committed more rows.
-await_drill() {
-	local count="psql \"\$to\" -Atc \"SELECT format('SELECT count(*) FROM %s', oid::regclass) FROM pg_class
-		WHERE relname ~ 'drill' AND relkind = 'r'\" | psql \"\$to\" -At"
-
-	await 4 "$shop; $count >rows; test -s rows"
-	await 4 "$shop; test \$($count) -gt \$((\$(cat rows) + 100))"
-}
-
-end_drill() {
-	await_drill
-	on 4 'kill -INT $(cat drill.pid)'
-	wait "$drill" || { on 4 'cat drill.json'; exit 1; }
-	on 4 "cat drill.json; grep -q '\"lost_commits\": *0' drill.json"
-}
-
 # $1: the site of the primary and the voters; $2: their number
 await_site() {
 	everywhere "SELECT count(*) FILTER (WHERE role = 'voter'), count(*) FILTER (WHERE role = 'voter' AND tags ~ 'site=$1')
@@ -148,24 +125,24 @@ sites() {
 	check_readers 10.77.0.100 '10.77.0.[23]'
 	check_readers 10.88.0.101 '10.88.0.[56]'
 
-	begin_drill
+	begin_drill "$shop"
 	lose_first_site
 	on 5 'pgraftctl failover --site west --allow-data-loss --yes'
-	end_drill
+	end_drills
 	check_backups
 	apply_all
 	for n in $servers; do if said "$n" '^changed'; then exit 1; fi; done
 
-	begin_drill
+	begin_drill "$shop"
 	for n in 1 2 3; do ip -n switch link set "port$n" up; boot $n; done
 	servers="1 2 3 5 6"
 	await_site west 2
-	end_drill
+	end_drills
 
-	begin_drill
+	begin_drill "$shop"
 	on 5 'pgraftctl switchover --site east --yes'
 	await_site east 3
-	end_drill
+	end_drills
 	check_backups
 	changes_nothing
 	await_findings ''
