@@ -133,7 +133,7 @@ EXTRA_CLEAN = build pgraft_http*.so libpgraft_raft.a libpgraft_front.a tmp_check
 # Targets that need no PostgreSQL yet
 # ----------------------------------------------------------------
 
-.PHONY: help help-all deps docs test test-full model demo lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply
+.PHONY: help help-all deps docs test test-full model demo lint coverage test-sanitize test-matrix test-major test-upgrade test-systemd test-apply test-vm test-arm64
 help:
 	@sed -n '/^#: Tests without servers/q; s/^#: \{0,1\}//p' $(SRC)Makefile
 	@echo '"make help-all" adds the long tests, the other versions and the documentation.'
@@ -202,6 +202,8 @@ help-all:
 #:   make test-packages          packages, sources and README on bare Debian 12 and 13 (as root); SUITES=trixie STEPS="deb upgrade"
 #:   make test-systemd           follow the manual on four Debian machines with a real systemd (as root)
 #:   make test-apply             set up and change clusters with "pgraftctl apply" on those machines; PARTS="orders day_two"
+#:   make test-vm                the drill watches power cuts, reboots, pauses and rollbacks of virtual machines (as root)
+#:   make test-arm64             build for ARM64, and run the unit tests and some seeds under emulation; SEEDS=10
 #:   make test-image             build the container image with buildah, and run clusters of it with runc (as root)
 #:   make test-helm              the Helm chart against a real Kubernetes API server
 #:   make test-kubernetes        the Helm chart and the manifests under a real kubelet, on one node (as root)
@@ -303,7 +305,7 @@ test-matrix: deps
 test-upgrade:
 	@PG_CONFIG="$(PG_CONFIG)" scripts/test-upgrade $(FROM) "$(MAJOR)"
 
-test-systemd test-apply: deps
+test-systemd test-apply test-vm test-arm64: deps
 	@PG_CONFIG="$(PG_CONFIG)" scripts/$@
 
 .PHONY: test-kubernetes

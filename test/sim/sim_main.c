@@ -255,6 +255,8 @@ run_seed(raft_u64 seed, const MainOptions *options, raft_u64 *totals)
 	current_seed = seed;
 	if (!run_once(seed, options, totals, &first_hash))
 		return 0;
+	if (options->one_seed)
+		printf("seed %lu has the hash %016lx\n", seed, first_hash);
 	if (!options->verify)
 		return 1;
 	memset(ignored, 0, sizeof(ignored));
