@@ -39,11 +39,13 @@ static bool hand_over(const CtlApply *apply);
 bool
 ctl_verify_member(const CtlApply *apply)
 {
+	bool		is_dry_run = apply->options->check;
+	bool		works = ctl_as_postgres(is_dry_run ? ctl_member_works : ctl_await_own_member, apply);
+
+	/* this wait begins after the member's copy, which can take hours */
 	CtlWait		wait = ctl_begin_wait("the service " CTL_MEMBER_UNIT,
 									  CTL_SECONDS(Min(apply->options->timeout_seconds, CTL_COMMAND_SECONDS)),
 									  CTL_SLOW_POLL_MS);
-	bool		is_dry_run = apply->options->check;
-	bool		works = ctl_as_postgres(is_dry_run ? ctl_member_works : ctl_await_own_member, apply);
 
 	if (apply->facts->database == CTL_DATABASE_MEMBER)
 		(void) ctl_report_item(works ? CTL_ITEM_UNCHANGED : CTL_ITEM_PENDING,

@@ -283,7 +283,8 @@ become_primary(PGconn *connection, const CtlOptions *options, const char *began_
 									  CTL_SECONDS(options->timeout_seconds), CTL_SLOW_POLL_MS);
 	char	   *reason = "it does not answer";
 
-	(void) ctl_await_archive(connection);	/* of an interrupted command */
+	if (ctl_await_archive(connection))	/* of an interrupted command */
+		ctl_renew_wait(&wait);
 	do
 	{
 		PGresult   *result;
