@@ -429,11 +429,15 @@ static int
 make_cluster(const CtlOptions *options, const char *name)
 {
 	PGconn	   *connection = wait_for_server(options, ctl_local_conninfo(options));
+	const char *limit = psprintf("%d", (int) Min(CTL_SECONDS(options->timeout_seconds), INT_MAX));
 	int			code = CTL_OK;
 
 	if (connection == NULL)
 		return CTL_FAILED;
-	pg_free(ctl_value(ctl_query(connection, "SELECT pgraft_init()", 0, NULL, &code)));
+
+	/* a slow disk can need longer than a request may take to create the log */
+	pg_free(ctl_value(ctl_query(connection, "SELECT pgraft_init() FROM set_config('pgraft.request_timeout', $1, true)",
+								1, &limit, &code)));
 	if (code == CTL_OK &&
 		!ctl_wait_until(connection, "SELECT pgraft_is_primary()", options->timeout_seconds,
 						"this server to become the primary"))
