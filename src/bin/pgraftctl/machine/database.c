@@ -198,6 +198,7 @@ ctl_found_cluster(const CtlApply *apply)
 		return false;
 	ctl_progress("Creating cluster \"%s\" ...\n", ctl_spec_get(spec, "cluster"));
 	return ctl_run_tool(CTL_WORDS(ctl_find_program("pgraftctl"), "init", "--no-start", "-D", directory,
+								  "--timeout", psprintf("%d", apply->options->timeout_seconds),
 								  "--cluster-id", ctl_spec_get(spec, "cluster"), "--node-id", psprintf("%d", self->id),
 								  "--name", self->name, "--address", self->address, "--pg-port", CppAsString2(CTL_POSTGRES_PORT),
 								  psprintf("--certificates=%s", CTL_MEMBER_CERTIFICATES), "--server-certificate=replace",
