@@ -2,7 +2,8 @@
 # and "apply" then changes no password, port, mode or setting.  The rules wait until the proxies are upgraded, too.
 # shellcheck shell=bash disable=SC2016,SC2154
 
-# Prints what "apply" must leave as it is.  pgraft computes the omitted settings from the roles and the free space.
+# Prints what "apply" must leave as it is.  pgraft computes the omitted settings from the roles and the free space,
+# and the proxy's option --virtual-ip is new.
 configuration() {
 	local n
 
@@ -12,7 +13,8 @@ configuration() {
 			-c \"SELECT name, setting, pending_restart FROM pg_settings WHERE (source <> 'default' OR pending_restart)
 				AND coalesce(sourcefile, '') !~ 'pgraft.auto.conf|pg_replslot' AND source <> 'override' ORDER BY 1\"
 			cat .pgpass; find /etc/pgbackrest -type f -exec cat {} +" | sed "s/^/$n: /"
-		enter "$n" root 'cat /etc/pgraft/apply/proxy/password; echo; systemctl cat pgraft-proxy | tail -n 2'
+		enter "$n" root 'cat /etc/pgraft/apply/proxy/password; echo; systemctl cat pgraft-proxy | tail -n 2' |
+			sed -E 's/ --virtual-ip \S*10.77.0.100\S*//'
 		nsenter --net="/run/netns/m$n" ss -Hltn | awk '{ print $4 }' | sort -u
 	done
 }
@@ -62,11 +64,12 @@ upgrade_members() {
 }
 
 keeps_configuration() {
-	apply_all --restart
+	apply_all
 	cat "$area/1/root/said"
 	said 1 '^pending +authentication rules'
+	said 1 '^pending +restart of the proxy'
 	if grep -hE '^(pending|changed +(role|settings|defaults|authentication|restart))' "$area"/[123]/root/said |
-		grep -vE '^pending +authentication rules'; then exit 1; fi
+		grep -vE '^pending +(authentication rules|restart of the proxy)'; then exit 1; fi
 	configuration | diff "$area/configuration" -
 }
 
@@ -97,6 +100,7 @@ upgrade_from() {
 
 	for n in $servers; do as_root "$n" 'systemctl restart pgraft-proxy'; done
 	await 4 "$client; psql -Atc 'SHOW pgraft.proxy_pool_mode' | grep -x $3"
+	as_root 1 'grep -aq -e --virtual-ip /proc/$(systemctl show -P MainPID pgraft-proxy)/cmdline'
 	apply 1
 	said 1 '^changed +authentication rules'
 	end_drills
