@@ -79,6 +79,7 @@ choose_pool_mode() {
 	refused 1 --restart 'names no pool mode'
 	snapshot 1 | diff "$area/before" -
 	bundle "echo 'proxy.pool_mode = $1' >>shop.conf"
+	sed -i "/--tls-name front/s/\$/ --pool-mode $1/" "$area/configuration"
 }
 
 # $1 and $2: as for set_up_with_release; $3: the resulting pool mode; $4: shared_buffers and wal_compression
