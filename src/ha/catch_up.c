@@ -57,12 +57,6 @@ pgraft_ha_watch_catch_up(void)
 	return false;
 }
 
-bool
-pgraft_ha_backup_has_left(uint64 segment)
-{
-	return segment < target_lsn / wal_segment_size && GetXLogReplayRecPtr(NULL) >= target_lsn;
-}
-
 void
 pgraft_ha_end_old_wal(void)
 {

@@ -119,9 +119,6 @@ extern void pgraft_ha_drop_logical_slots(void);
 /* Returns true while a restored backup may lack WAL that was confirmed.  Then removes its file. */
 extern bool pgraft_ha_watch_catch_up(void);
 
-/* Returns whether a restored backup has replayed past that segment, into WAL that the primary retains. */
-extern bool pgraft_ha_backup_has_left(uint64 segment);
-
 /* Records that the WAL of a member that was rolled back is no longer old. */
 extern void pgraft_ha_end_old_wal(void);
 

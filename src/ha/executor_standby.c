@@ -43,7 +43,7 @@ static void connect_early(const PgraftRoleAction *action);
 static void follow(const PgraftRoleAction *action);
 static void keep_following(const PgraftRoleAction *action);
 static void leave_skipped_timeline(void);
-static void open_archive_if_refused(void);
+static void choose_wal_source(void);
 static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
 static void log_repair(PgraftRepairReason reason);
@@ -438,7 +438,6 @@ keep_following(const PgraftRoleAction *action)
 	leave_skipped_timeline();
 	if (action->hurries_replay)
 		hurry_for_commits();
-	open_archive_if_refused();
 	if (action->upstream != NULL)
 		pgraft_ha_redirect_receiver(action->upstream->host);
 	if (here->local.role == PGRAFT_HA_ROLE_REWIND)
@@ -449,6 +448,8 @@ keep_following(const PgraftRoleAction *action)
 		pgraft_ha_admit_members(&here->document);
 	if (here->document.relay == (uint32) pgraft_node_id && pgraft_ha_follows_archive(&here->document))
 		pgraft_ha_read_source_archive();
+	else
+		choose_wal_source();
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);
@@ -472,18 +473,16 @@ leave_skipped_timeline(void)
 
 /*
  * Lets recovery read the archive if the primary lacks WAL.  Recovery returns to the primary only at the
- * end of the archive, which a delayed standby never reaches.  So the archive is closed once a restored
- * backup has caught up.
+ * end of the archive, which a delayed standby never reaches.  So the archive is closed when replay has
+ * time to spare, whatever has opened it.  That costs at most one refusal for each segment.
  */
 static void
-open_archive_if_refused(void)
+choose_wal_source(void)
 {
-	if (pgraft_ha_count_refusals(here->document.epoch) == 0)
-		return;
-	if (pgraft_ha_backup_has_left(pg_atomic_read_u64(&pgraft_ha_shared->removed_segment)))
-		(void) pgraft_ha_close_archive();
-	else
+	if (pgraft_ha_count_refusals(here->document.epoch) > 0)
 		pgraft_ha_open_archive();
+	else if (pgraft_ha_archive_is_open() && pgraft_ha_replay_waits_for(WAIT_EVENT_RECOVERY_APPLY_DELAY))
+		(void) pgraft_ha_close_archive();
 }
 
 /* Restarts recovery without the WAL after `end`.  Returns only if that WAL cannot be truncated. */
@@ -523,7 +522,7 @@ await_repair(const PgraftRoleAction *action)
 		pgraft_ha_publish();
 	}
 	else if (action->repair == PGRAFT_REPAIR_REMOVED_WAL)
-		open_archive_if_refused();
+		choose_wal_source();
 	if (action->loss_epoch != 0)
 		pgraft_ha_record_discarded_wal(action->loss_epoch);
 	pgraft_ha_record_hold(action->is_held);

@@ -74,7 +74,7 @@ extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
 
 /*
  * Returns how many times in a row the primary of this epoch has lacked the WAL that this
- * server requested.
+ * server requested, or 0 once replay has passed that segment.
  */
 extern uint32 pgraft_ha_count_refusals(uint64 epoch);
 

@@ -171,7 +171,10 @@ pgraft_ha_count_refusals(uint64 epoch)
 {
 	uint32		times = pg_atomic_read_u32(&pgraft_ha_shared->removed_times);
 
-	return pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) == epoch ? times : 0;
+	if (times == 0 || pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) != epoch ||
+		GetXLogReplayRecPtr(NULL) / wal_segment_size > pg_atomic_read_u64(&pgraft_ha_shared->removed_segment))
+		return 0;
+	return times;
 }
 
 void

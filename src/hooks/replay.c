@@ -227,6 +227,14 @@ pgraft_ha_find_startup_process(void)
 }
 
 bool
+pgraft_ha_replay_waits_for(uint32 event)
+{
+	PGPROC	   *process = AuxiliaryPidGetProc(pgraft_ha_find_startup_process());
+
+	return process != NULL && process->wait_event_info == event;
+}
+
+bool
 pgraft_ha_hurry_replay(bool hurry)
 {
 	uint32		wanted = hurry ? 1 : 0;
@@ -368,7 +376,6 @@ pgraft_ha_close_archive(void)
 	struct stat status;
 	bool		was_open = stat(CLOSED_FILE, &status) != 0 || status.st_size > 0;
 	pid_t		startup;
-	PGPROC	   *process;
 
 	if (recoveryRestoreCommand == NULL || recoveryRestoreCommand[0] == '\0')
 		return true;
@@ -377,8 +384,7 @@ pgraft_ha_close_archive(void)
 
 	/* the postmaster calls this before there is a startup process */
 	startup = MyProcPid != PostmasterPid ? pgraft_ha_find_startup_process() : 0;
-	process = startup != 0 ? AuxiliaryPidGetProc(startup) : NULL;
-	if (process != NULL && process->wait_event_info == WAIT_EVENT_RESTORE_COMMAND)
+	if (startup != 0 && pgraft_ha_replay_waits_for(WAIT_EVENT_RESTORE_COMMAND))
 		kill_descendants(startup, true);
 	return !was_open;
 }

@@ -13,7 +13,7 @@ use PgraftSystem qw(archive_command);
 use PostgreSQL::Test::Utils;
 use Test::More;
 
-our @EXPORT = qw(outrun);
+our @EXPORT = qw(outrun remove_needed_wal);
 our @EXPORT_OK = qw(init_with_archive history_file take_backup join_options supervise has_sum);
 our %EXPORT_TAGS = (backups => \@EXPORT_OK);
 
@@ -22,6 +22,19 @@ use constant SETTINGS => "max_slot_wal_keep_size = 8MB\nwal_keep_size = 0\nmin_w
 
 # Lets the primary remove WAL that these standbys lack, and waits until they know it.  They keep their votes.
 sub outrun
+{
+	my ($primary, @ids) = @_;
+
+	remove_needed_wal($primary, @ids);
+	for my $id (@ids)
+	{
+		$cluster->wait_until("server $id must be cloned", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
+	}
+	return;
+}
+
+# Holds back the walreceivers of these standbys until the primary has removed the WAL that they need next.
+sub remove_needed_wal
 {
 	my ($primary, @ids) = @_;
 	my $slots = join ', ', map { "'pgraft_node$_'" } @ids;
@@ -50,10 +63,6 @@ sub outrun
 	my $last_sent = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_lsn())');
 	$write_until_none->('the WAL that they need is gone', "pg_ls_waldir() WHERE name = '$last_sent'");
 	kill('CONT', @receivers);
-	for my $id (@ids)
-	{
-		$cluster->wait_until("server $id must be cloned", sub { ($cluster->ask($id, 'SELECT own_role FROM pg_stat_pgraft_ha') // '') eq 'reclone' });
-	}
 	return;
 }
 

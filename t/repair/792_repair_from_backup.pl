@@ -59,7 +59,7 @@ has_sum($cluster->wait_primary(not => $primary), 3, 'both restored members count
 $cluster->stop_run(3, 'TERM');
 done_testing();
 
-# Repairs member 3 with a delay, from a backup whose WAL only the archive has, while the archive keeps growing.
+# Lets member 3 have a delay, and twice need WAL that only the archive has, while the archive keeps growing.
 sub delayed_member
 {
 	my $next = $cluster->query(1, "SELECT pg_walfile_name(pg_current_wal_lsn())");
@@ -77,6 +77,11 @@ sub delayed_member
 		$cluster->query(1, $commit);
 		return $cluster->said(3) =~ /has old files.*has old files/s &&
 		  $cluster->ask(3, "SELECT count(*) FROM pg_stat_wal_receiver WHERE latest_end_lsn IS NOT NULL");
+	});
+	remove_needed_wal(1, 3);
+	$cluster->wait_ok('it streams again after it has lost its slot', sub {
+		$cluster->query(1, $commit);
+		return $cluster->query(1, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node3' AND state = 'streaming'");
 	});
 	unlike($cluster->said(3), qr/Cloning/, 'it needed no clone');
 	$cluster->query(1, $_) for 'ALTER SYSTEM RESET archive_timeout', 'SELECT pg_reload_conf()';
