@@ -224,7 +224,7 @@ sub leave_with_unwritable_configuration
 {
 	system_or_bail('mount', '--bind', '-o', 'ro', $configuration, $configuration);
 	refused([ 'leave', @shop, '--yes' ], 1, qr/cannot write to directory "\Q$configuration\E"/, 'leave with a read-only configuration');
-	system_or_bail('umount', $configuration);
+	system_or_bail('umount', '--lazy', $configuration);    # the server may be reading a file there
 	is($cluster->query(2, 'SELECT count(*) FROM pgraft_get_nodes()'), 2, 'the refused standby is still a member');
 	return;
 }
