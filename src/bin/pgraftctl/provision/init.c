@@ -429,7 +429,7 @@ static int
 make_cluster(const CtlOptions *options, const char *name)
 {
 	PGconn	   *connection = wait_for_server(options, ctl_local_conninfo(options));
-	const char *limit = psprintf("%d", (int) Min(CTL_SECONDS(options->timeout_seconds), INT_MAX));
+	const char *limit = psprintf("%d", (int) CTL_SECONDS(options->timeout_seconds));
 	int			code = CTL_OK;
 
 	if (connection == NULL)
