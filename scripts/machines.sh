@@ -143,6 +143,21 @@ show_logs() {
 
 # ---- the cluster ----
 
+# apply MACHINE [OPTIONS]: applies the bundle in root's home.  "begin" does that in the background, until "finish".
+apply() { as_root "$1" "set -o pipefail; pgraftctl apply db$1.bundle ${2:-} 2>&1 | tee said"; }
+begin() { rm -f "$area/$1/root/said"; apply "$@" >"$area/apply$1" & applying[$1]=$!; }
+finish() { local n; for n; do wait "${applying[n]}" || { cat "$area/apply$n"; exit 1; }; done; }
+apply_all() { local n; for n in $servers; do begin "$n" "${1:-}"; done; for n in $servers; do finish "$n"; done; }
+
+# Fails if one of these machines has repaired its server since it booted.
+has_no_repair() {
+	local n
+
+	for n; do
+		as_root "$n" "journalctl -b -u $unit >journal; grep -q 'the server in' journal; if grep 'repairing it' journal; then exit 1; fi"
+	done
+}
+
 # $1: "t" for the primary, "f" for the standbys
 with_role() {
 	for n in $servers; do

@@ -3,14 +3,6 @@
 
 planned_primary() { with_role t | grep .; }
 
-planned_no_repair() {
-	local n
-
-	for n in $servers; do
-		as_root "$n" "journalctl -b -u $unit >journal; grep -q 'the server in' journal; if grep 'repairing it' journal; then exit 1; fi"
-	done
-}
-
 # Runs a function for the primary under the drill.  It must cause one switchover, and nothing else.
 planned_step() {
 	local old epoch
@@ -24,7 +16,7 @@ planned_step() {
 	on "$old" 'pgraftctl history'
 	[ "$(causes_after "$old" "$epoch")" = switchover ]
 	[ "$(planned_primary)" != "$old" ]
-	planned_no_repair
+	has_no_repair $servers
 }
 
 # The machine gets the primary and the virtual IP.
@@ -74,7 +66,7 @@ planned_shutdown() {
 	on "$old" 'pgraftctl history'
 	causes=$(causes_after "$old" "$epoch")
 	[[ $(grep -o switchover <<<"$causes" | wc -l) =~ ^$2$ ]]
-	planned_no_repair
+	has_no_repair $servers
 }
 
 planned() {
