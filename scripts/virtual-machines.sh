@@ -79,8 +79,11 @@ secure_shell() {
 		-o "ControlPath=$area/%h.ssh" "$@"
 }
 hang_up() { secure_shell -O exit "10.77.0.$1" 2>/dev/null || true; }
+
+# The path skips Debian's wrapper of psql, whose Perl takes seconds to start.
 enter_by_ssh() {
-	secure_shell -n "10.77.0.$1" "cd ~$2; exec setpriv --reuid=$2 --regid=$2 --init-groups env HOME=\$PWD USER=$2 bash -ec ${3@Q}"
+	secure_shell -n "10.77.0.$1" "cd ~$2; PATH=\$(echo /usr/lib/postgresql/*/bin):\$PATH
+		exec setpriv --reuid=$2 --regid=$2 --init-groups env HOME=\$PWD USER=$2 bash -ec ${3@Q}"
 }
 
 # Gives QEMU's monitor a command, and fails unless it succeeds silently.
@@ -89,5 +92,7 @@ monitor() (
 	coproc socat - "UNIX:$area/$1.monitor"
 	echo '{"execute": "qmp_capabilities"}' \
 		"{\"execute\": \"human-monitor-command\", \"arguments\": {\"command-line\": \"$2\"}, \"id\": \"answer\"}" >&"${COPROC[1]}"
-	timeout "${limit:-240}" grep -m 1 '"id": "answer"' <&"${COPROC[0]}" | grep -F '"return": ""'
+	answer=$(timeout "${limit:-240}" grep -m 1 '"id": "answer"' <&"${COPROC[0]}")
+	echo "$answer"
+	[[ $answer = *'"return": ""'* ]]
 )
