@@ -85,7 +85,8 @@ const CtlCommand ctl_cmd_drill = {
 	"With `--switchover`, the drill changes the primary itself, after a confirmation.  Each switchover "
 	"terminates the sessions on the primary, and empties unlogged tables.\n"
 	"The exit status is 0 if the drill has passed, 1 if it has failed, and 3 if it has no verdict.",
-	.example = "drill -d 'host=db1,db2,db3 dbname=shop user=shop target_session_attrs=read-write connect_timeout=2'",
+	.example = "drill -d 'host=db1,db2,db3 dbname=shop user=shop target_session_attrs=read-write connect_timeout=2 "
+	"keepalives_idle=1 keepalives_interval=1'",
 	.see = "[the failover drill](../operate/drill.md)",
 	.options = {&dbname_option, &ctl_opt_host, &ctl_opt_server_port, &ctl_opt_psql_port, &ctl_opt_username,
 		&duration_option, &switchover_option, &admin_option, &ctl_opt_timeout, &format_option, &ctl_opt_json,
