@@ -34,19 +34,22 @@ sub outrun
 }
 
 # Holds back the walreceivers of these standbys until the primary has removed the WAL that they need next.
+# The other standbys keep their slots, unless the test has stopped their walreceivers.
 sub remove_needed_wal
 {
 	my ($primary, @ids) = @_;
 	my $slots = join ', ', map { "'pgraft_node$_'" } @ids;
 	my @receivers = map { $cluster->walreceiver($_) } @ids;
+	my @others = grep { slurp_file('/proc/' . $cluster->walreceiver($_) . '/status') !~ /^State:\s+T/m } split /\n/,
+	  $cluster->query($primary, "SELECT substr(slot_name, 12) FROM pg_replication_slots WHERE active AND slot_name ~ '^pgraft_node' AND slot_name NOT IN ($slots)");
 	my $write_until_none = sub {
 		my ($what, $rows) = @_;
 
 		$cluster->wait_until(
 			$what,
 			sub {
-				$cluster->query($primary, $_)
-				  for ("SET synchronous_commit = local; SELECT pg_logical_emit_message(false, 'x', repeat('x', 4000000)), pg_switch_wal()") x 3, 'CHECKPOINT';
+				write_segment($primary, @others) for 1 .. 3;
+				$cluster->query($primary, 'CHECKPOINT');
 				return $cluster->query($primary, "SELECT count(*) FROM $rows") == 0;
 			});
 	};
@@ -63,6 +66,21 @@ sub remove_needed_wal
 	my $last_sent = $cluster->query($primary, 'SELECT pg_walfile_name(pg_current_wal_lsn())');
 	$write_until_none->('the WAL that they need is gone', "pg_ls_waldir() WHERE name = '$last_sent'");
 	kill('CONT', @receivers);
+	return;
+}
+
+# Writes a segment of WAL, and waits until the slots of these standbys have passed it.
+sub write_segment
+{
+	my ($primary, @ids) = @_;
+	my $end = $cluster->query($primary,
+		"SET synchronous_commit = local; SELECT pg_switch_wal() FROM pg_logical_emit_message(false, 'x', repeat('x', 4000000))");
+
+	for my $id (@ids)
+	{
+		$cluster->wait_until("server $id has the segment",
+			sub { $cluster->query($primary, "SELECT restart_lsn >= '$end' FROM pg_replication_slots WHERE slot_name = 'pgraft_node$id'") eq 't' });
+	}
 	return;
 }
 
