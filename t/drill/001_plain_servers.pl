@@ -35,6 +35,7 @@ objects_of_others();
 slow_login();
 slow_check();
 no_recovery();
+no_answer();
 no_table();
 deleted_rows();
 dropped_table();
@@ -214,6 +215,21 @@ sub no_recovery
 	my ($verdict, $report) = $drill->verdict('INT');
 	is($verdict, '3|inconclusive|0|not checked', 'a drill whose application never writes again does not pass');
 	like($report->{reason}, qr/did not write again/, 'the report gives that reason');
+	unlike("@{ $report->{notes} }", qr/keepalives/, 'it does not advise keepalives after errors');
+	return;
+}
+
+sub no_answer
+{
+	my $drill = PgraftDrill->new($app);
+
+	on_write(0, 'PERFORM pg_sleep(600)');
+	$one->poll_query_until('postgres', "SELECT count(*) = 1 FROM pg_stat_activity WHERE wait_event = 'PgSleep' AND now() - query_start > '2 s'")
+	  or die 'the commit does not hang';
+	my ($verdict, $report) = $drill->verdict('INT');
+	is($verdict, '3|inconclusive|0|not checked', 'a drill whose application hangs does not pass');
+	like("@{ $report->{notes} }", qr/neither an answer nor an error.*keepalives_idle=1/, 'the report advises keepalives');
+	sql($one, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE wait_event = 'PgSleep'; DROP TABLE " . table_on($one));
 	return;
 }
 

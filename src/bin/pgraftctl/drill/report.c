@@ -90,6 +90,9 @@ ctl_report_drill(CtlDrill *drill)
 		ctl_add_remark(&drill->notes, psprintf("Lost commits that another drill may have removed: %d.", summary.all.removed));
 	if (summary.all.failed_found > 0)
 		ctl_add_remark(&drill->notes, psprintf("Commits that got an error, but took effect: %d.", summary.all.failed_found));
+	if (drill->ledger.has_stopped && drill->ledger.outages[drill->ledger.n_outages - 1].errors == 0)
+		ctl_add_remark(&drill->notes, "The application's last commit got neither an answer nor an error.  To notice a dead machine, "
+					   "its connection string needs \"tcp_user_timeout=3000 keepalives_idle=1 keepalives_interval=1\".");
 	if (drill->options->format == CTL_JSON)
 		print_json(drill, &summary);
 	else
