@@ -526,8 +526,8 @@ extern bool pgraft_ha_hurry_replay(bool hurry);
 /* Returns the pid of the startup process, or 0 if there is none. */
 extern pid_t pgraft_ha_find_startup_process(void);
 
-/* Returns whether the startup process has this wait event. */
-extern bool pgraft_ha_replay_waits_for(uint32 event);
+/* Returns whether an auxiliary process has this wait event.  Returns false for the pid 0. */
+extern bool pgraft_ha_process_waits_for(pid_t pid, uint32 event);
 
 /* Terminates a session as pg_terminate_backend() does, even if its process is stopped. */
 extern void pgraft_ha_end_session(pid_t pid);

@@ -131,6 +131,8 @@ typedef struct PgraftRoleAction
 	uint32		relay;			/* FOLLOW: the id of `upstream`, or 0 if that
 								 * is the primary */
 	const PgraftHaEpoch *promotion; /* FOLLOW: that of the primary */
+	bool		opens_archive;	/* KEEP_FOLLOWING, AWAIT_REPAIR */
+	bool		closes_archive; /* likewise */
 	PgraftRepairReason repair;
 	int			needed_repair;	/* AWAIT_REPAIR: PGRAFT_HA_MEMBER_REWIND or
 								 * RECLONE */
@@ -196,6 +198,8 @@ typedef struct PgraftStandbyInput
 	uint32		refusals;		/* consecutive requests that the primary
 								 * refused because it has removed the WAL */
 	uint64		refused_segment;
+	uint64		replayed_segment;
+	bool		archive_is_idle;	/* open, while replay waits for its delay */
 	PgraftSurplus surplus;
 	PgraftHaPosition acknowledged;	/* its WAL up to there is known to be */
 	bool		has_diverged;	/* a repair has found other WAL there */

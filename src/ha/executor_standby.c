@@ -43,7 +43,7 @@ static void connect_early(const PgraftRoleAction *action);
 static void follow(const PgraftRoleAction *action);
 static void keep_following(const PgraftRoleAction *action);
 static void leave_skipped_timeline(void);
-static void choose_wal_source(void);
+static void switch_archive(const PgraftRoleAction *action);
 static void cut_wal(XLogRecPtr end);
 static void await_repair(const PgraftRoleAction *action);
 static void log_repair(PgraftRepairReason reason);
@@ -94,8 +94,12 @@ pgraft_ha_observe_standby(PgraftRoleInput *input)
 	standby->has_archive = recoveryRestoreCommand != NULL && recoveryRestoreCommand[0] != '\0';
 	standby->archive_is_exhausted = replay_epoch == here->document.epoch && ended_receiver != 0 &&
 		waiting != 0 && waiting != ended_receiver;
-	standby->refusals = pgraft_ha_count_refusals(here->document.epoch);
+	standby->archive_is_idle = pgraft_ha_archive_is_open() &&
+		pgraft_ha_process_waits_for(pgraft_ha_find_startup_process(), WAIT_EVENT_RECOVERY_APPLY_DELAY);
+	standby->refusals = pg_atomic_read_u64(&shared->removed_epoch) == here->document.epoch ?
+		pg_atomic_read_u32(&shared->removed_times) : 0;
 	standby->refused_segment = pg_atomic_read_u64(&shared->removed_segment);
+	standby->replayed_segment = standby->replayed_lsn / wal_segment_size;
 	standby->acknowledged = pgraft_ha_recorded_commit();
 	standby->upstream_lsn = pg_atomic_read_u32(&shared->has_old_wal) != 0 ?
 		pgraft_read_receiver().upstream_end : 0;
@@ -449,7 +453,7 @@ keep_following(const PgraftRoleAction *action)
 	if (here->document.relay == (uint32) pgraft_node_id && pgraft_ha_follows_archive(&here->document))
 		pgraft_ha_read_source_archive();
 	else
-		choose_wal_source();
+		switch_archive(action);
 	pgraft_ha_watch_slots(&here->document);
 	pgraft_ha_record_position(GetXLogReplayRecPtr(NULL));
 	pgraft_ha_flush_position(false);
@@ -471,17 +475,13 @@ leave_skipped_timeline(void)
 		pgraft_ha_restart_recovery("it knows a timeline that the primary has skipped");
 }
 
-/*
- * Lets recovery read the archive if the primary lacks WAL.  Recovery returns to the primary only at the
- * end of the archive, which a delayed standby never reaches.  So the archive is closed when replay has
- * time to spare, whatever has opened it.  That costs at most one refusal for each segment.
- */
+/* Opens or closes the archive for recovery, if the action says so. */
 static void
-choose_wal_source(void)
+switch_archive(const PgraftRoleAction *action)
 {
-	if (pgraft_ha_count_refusals(here->document.epoch) > 0)
+	if (action->opens_archive)
 		pgraft_ha_open_archive();
-	else if (pgraft_ha_archive_is_open() && pgraft_ha_replay_waits_for(WAIT_EVENT_RECOVERY_APPLY_DELAY))
+	else if (action->closes_archive)
 		(void) pgraft_ha_close_archive();
 }
 
@@ -521,8 +521,7 @@ await_repair(const PgraftRoleAction *action)
 		(void) GetXLogReplayRecPtr(&here->local.timeline);
 		pgraft_ha_publish();
 	}
-	else if (action->repair == PGRAFT_REPAIR_REMOVED_WAL)
-		choose_wal_source();
+	switch_archive(action);
 	if (action->loss_epoch != 0)
 		pgraft_ha_record_discarded_wal(action->loss_epoch);
 	pgraft_ha_record_hold(action->is_held);

@@ -73,12 +73,6 @@ extern void pgraft_ha_redirect_receiver(const char *host);
 extern void pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port);
 
 /*
- * Returns how many times in a row the primary of this epoch has lacked the WAL that this
- * server requested, or 0 once replay has passed that segment.
- */
-extern uint32 pgraft_ha_count_refusals(uint64 epoch);
-
-/*
  * Lets the walreceiver stream the WAL of the given promotion from this server address.  `relay` is the
  * member there, or 0 if that is the primary.
  */

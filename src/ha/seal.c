@@ -166,17 +166,6 @@ pgraft_ha_let_connect(uint64 epoch, const char *host, uint32 port)
 		set_upstream(epoch, host, port, 0);
 }
 
-uint32
-pgraft_ha_count_refusals(uint64 epoch)
-{
-	uint32		times = pg_atomic_read_u32(&pgraft_ha_shared->removed_times);
-
-	if (times == 0 || pg_atomic_read_u64(&pgraft_ha_shared->removed_epoch) != epoch ||
-		GetXLogReplayRecPtr(NULL) / wal_segment_size > pg_atomic_read_u64(&pgraft_ha_shared->removed_segment))
-		return 0;
-	return times;
-}
-
 void
 pgraft_ha_open_seal(const PgraftHaWal *promotion, const char *host, uint32 port, uint32 relay)
 {

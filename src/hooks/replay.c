@@ -227,9 +227,9 @@ pgraft_ha_find_startup_process(void)
 }
 
 bool
-pgraft_ha_replay_waits_for(uint32 event)
+pgraft_ha_process_waits_for(pid_t pid, uint32 event)
 {
-	PGPROC	   *process = AuxiliaryPidGetProc(pgraft_ha_find_startup_process());
+	PGPROC	   *process = AuxiliaryPidGetProc(pid);
 
 	return process != NULL && process->wait_event_info == event;
 }
@@ -384,7 +384,7 @@ pgraft_ha_close_archive(void)
 
 	/* the postmaster calls this before there is a startup process */
 	startup = MyProcPid != PostmasterPid ? pgraft_ha_find_startup_process() : 0;
-	if (startup != 0 && pgraft_ha_replay_waits_for(WAIT_EVENT_RESTORE_COMMAND))
+	if (startup != 0 && pgraft_ha_process_waits_for(startup, WAIT_EVENT_RESTORE_COMMAND))
 		kill_descendants(startup, true);
 	return !was_open;
 }

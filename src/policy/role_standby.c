@@ -48,6 +48,7 @@ static void check_lineage(RoleStep *step);
 static bool is_rolled_back_primary(const RoleStep *step);
 static uint64 find_unaccepted_loss(const RoleStep *step);
 static bool is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch);
+static uint32 count_refusals(const PgraftStandbyInput *standby);
 static bool wal_is_removed(RoleStep *step);
 static bool has_older_database(const RoleStep *step);
 static void await_upgrade(RoleStep *step);
@@ -461,8 +462,18 @@ follow(RoleStep *step)
 	{
 		if (!seals(step, true))
 			check_lineage(step);
+		return;
 	}
-	else if ((out->relay == 0 || document->phase == PGRAFT_HA_FOLLOWING) && wal_is_removed(step))
+
+	/*
+	 * Recovery returns to the primary only at the end of the archive, which a
+	 * delayed standby never reaches.  So the archive is closed when replay
+	 * has time to spare, whatever has opened it.  That costs at most one
+	 * refusal for each segment.
+	 */
+	out->opens_archive = count_refusals(standby) > 0;
+	out->closes_archive = !out->opens_archive && standby->archive_is_idle;
+	if ((out->relay == 0 || document->phase == PGRAFT_HA_FOLLOWING) && wal_is_removed(step))
 		await_repair(step, PGRAFT_REPAIR_REMOVED_WAL, PGRAFT_HA_MEMBER_RECLONE);
 	else
 	{
@@ -576,6 +587,13 @@ is_forgotten(const PgraftHaDocument *document, uint64 wal_epoch)
 	return wal_epoch != 0 && wal_epoch < document->history[0].epoch;
 }
 
+/* Returns the number of refusals that count.  They expire when replay has passed their segment. */
+static uint32
+count_refusals(const PgraftStandbyInput *standby)
+{
+	return standby->replayed_segment > standby->refused_segment ? 0 : standby->refusals;
+}
+
 /*
  * Returns whether the primary has removed the WAL that this server needs next, and no archive
  * supplies it.  A single refusal may be transient.  The walreceiver keeps trying, because an
@@ -587,7 +605,7 @@ wal_is_removed(RoleStep *step)
 	PgraftRolePolicy *policy = step->policy;
 	const PgraftStandbyInput *standby = &step->in->standby;
 
-	if (standby->refusals < REMOVED_REFUSALS)
+	if (count_refusals(standby) < REMOVED_REFUSALS)
 	{
 		policy->refused_epoch = 0;
 		return false;

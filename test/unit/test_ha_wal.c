@@ -256,6 +256,55 @@ late_record_of_a_promotion_needs_no_search(void)
 }
 
 /* ----------------------------------------------------------------
+ * Removed WAL
+ * ----------------------------------------------------------------
+ */
+
+/* Member 2 follows member 1, which has refused segment 7.  Each row holds for ten minutes. */
+static void
+refusals_open_the_archive_until_replay_has_passed_them(void)
+{
+	static const struct
+	{
+		uint32		refusals;
+		uint64		replayed_segment;
+		bool		archive_is_idle;
+		bool		opens;
+		bool		closes;
+		bool		needs_clone;
+		const char *name;
+	}			rows[] = {
+		{0, 7, false, false, false, false, "without a refusal the archive stays as it is"},
+		{0, 7, true, false, true, false, "an idle archive is closed, whatever has opened it"},
+		{1, 7, false, true, false, false, "one refusal opens the archive"},
+		{1, 6, true, true, false, false, "an idle archive stays open for the refused segment"},
+		{3, 7, false, true, false, true, "a member is cloned if the archive lacks the segment too"},
+		{3, 8, false, false, false, false, "a member that replays the archive is not cloned"},
+		{3, 8, true, false, true, false, "a delayed member returns to the primary after that segment"},
+	};
+
+	begin_quorum(1);
+	for (size_t i = 0; i < lengthof(rows); i++)
+	{
+		PgraftRolePolicy policy = {0};
+		PgraftRoleInput input = {.id = 2, .document = &document, .loaded = true, .in_recovery = true};
+		PgraftRoleAction action;
+
+		input.system_identifier = FIXTURE_SYSTEM_IDENTIFIER;
+		input.standby = (PgraftStandbyInput) {.open_epoch = 1, .has_archive = true, .refused_segment = 7};
+		input.standby.refusals = rows[i].refusals;
+		input.standby.replayed_segment = rows[i].replayed_segment;
+		input.standby.archive_is_idle = rows[i].archive_is_idle;
+		input.standby.upstream_port = document.members[0].port;
+		strlcpy(input.standby.upstream_host, document.members[0].host, sizeof(input.standby.upstream_host));
+		for (input.now = 1000; input.now <= 601000; input.now += 600000)
+			pgraft_role_step(&policy, &input, &action);
+		ok(action.opens_archive == rows[i].opens && action.closes_archive == rows[i].closes &&
+		   action.kind == (rows[i].needs_clone ? PGRAFT_ROLE_AWAIT_REPAIR : PGRAFT_ROLE_KEEP_FOLLOWING), "%s", rows[i].name);
+	}
+}
+
+/* ----------------------------------------------------------------
  * A full history
  * ----------------------------------------------------------------
  */
@@ -353,6 +402,7 @@ main(void)
 	member_that_was_promoted_by_hand_is_not_heard();
 	early_promotion_is_shared_up_to_its_fork();
 	late_record_of_a_promotion_needs_no_search();
+	refusals_open_the_archive_until_replay_has_passed_them();
 	full_history_forgets_epochs_without_promotion();
 	old_cluster_survives_unheard_promotions();
 	timelines_of_history_and_archive_are_taken();
