@@ -284,7 +284,7 @@ sub all_values
 	my %values = (
 		image => 'registry.example.com/pgraft:1', imagePullPolicy => 'Always', imagePullSecrets => [ { name => 'login' } ], fullnameOverride => 'a' x 52,
 		jobs => { map { $_ => $pods{$_} } qw(resources priorityClassName podAnnotations) },
-		backup => { claimName => 'backups', incrementalSchedule => '0 * * * *', timeZone => 'Europe/Berlin' },
+		backup => { claimName => 'backups', incrementalSchedule => '0 * * * *', restoreTestSchedule => '0 6 * * 0', timeZone => 'Europe/Berlin' },
 		members => { %pods, count => 1, existingSecret => 'mine', probeScheme => 'HTTPS', storage => { size => '1Ti', className => 'fast' } },
 		proxy => { %pods, count => 1, existingSecret => 'theirs', options => ['--pool-mode=session'],
 			sessionPort => 6434, httpPort => 9000, logLogins => \1, pgbouncerSettings => { max_packet_size => 100_000_000 },
