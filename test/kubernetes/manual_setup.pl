@@ -27,16 +27,17 @@ sub manifests
 	my $create_secret = sub {
 		my ($name, $password, @certificates) = @_;
 
-		$shop->run(qw(run -q --restart Never --image), IMAGE, "make-$name", qw(-- sleep infinity));
-		$shop->run(qw(wait --for condition=Ready pod), "make-$name");
-		$shop->in("make-$name", qw(pgraftctl tls /tmp/tls), @certificates);
-		$shop->run('cp', "make-$name:/tmp/tls", "$directory/$name");
-		$shop->run(qw(delete pod --force), "make-$name");
+		kubectl(qw(workstation run -q --restart Never --image), IMAGE, $name, qw(-- sleep infinity));
+		kubectl(qw(workstation wait --for condition=Ready pod), $name);
+		kubectl(qw(workstation exec), $name, qw(-- pgraftctl tls /tmp/tls), @certificates);
+		kubectl(qw(workstation cp), "$name:/tmp/tls", "$directory/$name");
+		kubectl(qw(workstation delete pod --force), $name);
 		unlink("$directory/$name/ca.key");
 		append("$directory/$name/password", $password);
 		$shop->run(qw(create secret generic), $name, "--from-file=$directory/$name");
 	};
 
+	create_namespace('workstation', 'baseline');
 	$create_secret->('pgraft', "it's a:\\ \$ecret\r\n", qw(node1 node2 node3));
 	$apply->(on_one_node(slurp('deploy/kubernetes/pgraft.yaml')));
 	create_cluster($shop);
