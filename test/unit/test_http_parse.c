@@ -32,6 +32,16 @@ add(const char *name, const char *value)
 	pgraft_http_parse_parameter(name, strlen(name), value, strlen(value), &request);
 }
 
+/* Returns the prefix and that many zeros, in a static buffer. */
+static const char *
+padded(const char *prefix, int zeros)
+{
+	static char text[2048];
+
+	snprintf(text, sizeof(text), "%s%0*d", prefix, zeros, 0);
+	return text;
+}
+
 static bool
 has_fault(void)
 {
@@ -76,10 +86,10 @@ test_refused_parameters(void)
 	add("replication_state", "stream");
 	ok(strstr(request.query_fault, "\"replication_state\"") != NULL, "an unknown state is named");
 	begin("/replica");
-	add("tag_a", psprintf("%0*d", PGRAFT_HTTP_VALUE_SIZE, 0));
+	add("tag_a", padded("", PGRAFT_HTTP_VALUE_SIZE));
 	ok(request.n_tags == 0 && strstr(request.query_fault, "too long") != NULL, "a long value is not truncated");
 	begin("/replica");
-	add(psprintf("tag_%01000d", 0), "a");
+	add(padded("tag_", 1000), "a");
 	ok(request.n_tags == 0 && strstr(request.query_fault, "too long") != NULL, "a long name is not truncated");
 	begin("/replica");
 	pgraft_http_parse_parameter("lag", 3, "1\0kB", 4, &request);
@@ -131,8 +141,8 @@ test_headers(void)
 	ok(is_stored("user", "pass:word") && strcmp(request.user, "user") == 0 &&
 	   strcmp(request.password, "pass:word") == 0, "a login is stored");
 	ok(!is_stored(NULL, NULL), "a request without the header has no login");
-	ok(!is_stored(psprintf("%0*d", PGRAFT_HTTP_NAME_SIZE, 0), "a"), "a long user name is not truncated");
-	ok(!is_stored("a", psprintf("%0*d", PGRAFT_HTTP_VALUE_SIZE, 0)), "a long password is not truncated");
+	ok(!is_stored(padded("", PGRAFT_HTTP_NAME_SIZE), "a"), "a long user name is not truncated");
+	ok(!is_stored("a", padded("", PGRAFT_HTTP_VALUE_SIZE)), "a long password is not truncated");
 
 	ok(pgraft_http_prefers_page("text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"),
 	   "a browser wants a page");
