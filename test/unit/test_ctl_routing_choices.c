@@ -1,7 +1,7 @@
 /*-------------------------------------------------------------------------
  *
  * test_ctl_routing_choices.c
- *	  The decisions of a proxy that need no route: readers, identity, pool sizes and short sessions.
+ *	  The single decisions of a proxy: readers, identity, pool sizes, short sessions and a pause.
  *
  * Copyright (c) 2026, pgraft contributors
  *
@@ -114,6 +114,20 @@ test_short_sessions(void)
 	ok(!ctl_is_short_session(&server, 10000, 0), "an old session is not waited for, even if it is in use");
 }
 
+/* Without the RECONNECT, PgBouncer would refuse new clients during the pause. */
+static void
+test_pause(void)
+{
+	const CtlServerState servers[CTL_PROXY_SLOTS] = {{.is_member = true}};
+	const CtlPoolState pools = {0};
+	CtlRoute	route;
+
+	ctl_begin_route(&route, true, false, servers, 0, 1);
+	is_u64(ctl_route_step(&route, servers, CTL_NO_SERVER, &pools, 2), CTL_ROUTE_PAUSE, "a lost server is paused");
+	is_u64(ctl_route_step(&route, servers, CTL_NO_SERVER, &pools, 3), CTL_ROUTE_RECONNECT, "RECONNECT follows");
+	ok(ctl_route_step(&route, servers, CTL_NO_SERVER, &pools, 4) != CTL_ROUTE_RECONNECT, "RECONNECT is sent only once");
+}
+
 int
 main(void)
 {
@@ -122,5 +136,6 @@ main(void)
 	test_identity();
 	test_pool_size();
 	test_short_sessions();
+	test_pause();
 	return tap_done();
 }
